@@ -11,11 +11,11 @@ public class BadLinkTests
 
     [Theory]
     [InlineData(2, 3), InlineData(3, 2)]
-    public void A_stopping_leader_prefers_the_quicker_follower(int slow, int quick) =>
+    public void A_leader_that_shuts_down_transfers_leadership_to_the_follower_with_lower_latency(int slow, int quick) =>
         Assert.Equal(quick, LeaderAt(9, Start(MovedToFirst, $"at 4s congest others -> {slow} for 9s by 40ms", "at 7s restart 1")));
 
     [Fact]
-    public void A_handover_prefers_a_slow_follower_to_a_silent_one()
+    public void A_leadership_transfer_prefers_a_slow_follower_to_an_unresponsive_one()
     {
         var world = Start(MovedToFirst, "at 4s congest others -> 3 for 9s by 20ms", "at 6.7s pause 2 for 1s", "at 7s transfer 1");
         Assert.Equal(3, LeaderAt(9, world));
@@ -43,7 +43,7 @@ public class BadLinkTests
     [InlineData("at 10s congest 1 | others for 60s by 40ms\nat 10s kill 3 for 60s")]
     [InlineData("at 10s pause 1 for 70ms every 110ms")]
     [InlineData("zones 2\nlink 1 2 floor=40ms")]
-    public void The_leader_stays_unless_its_own_links_are_the_problem(string lines)
+    public void Leadership_does_not_move_for_brief_delays_or_problems_that_are_not_the_leaders_links(string lines)
     {
         var world = Start(MovedToFirst, lines);
         Assert.Equal(1, LeaderAt(10, world));
@@ -53,7 +53,7 @@ public class BadLinkTests
     }
 
     [Fact]
-    public void A_leader_with_one_bad_link_and_one_silent_link_hands_over()
+    public void A_leader_with_one_congested_link_and_one_cut_link_transfers_leadership()
     {
         var world = Start(MovedToFirst, "at 10s congest 1 | 2 for 60s by 40ms", "at 10s cut 1 | 3 for 60s");
         Assert.Equal(1, LeaderAt(10, world));

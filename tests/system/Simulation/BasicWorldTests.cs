@@ -56,7 +56,7 @@ public class BasicWorldTests
     }
 
     [Fact]
-    public void A_server_that_stops_on_a_full_disk_is_not_a_violation()
+    public void The_simulator_reports_no_violation_when_a_server_stops_on_a_full_disk()
     {
         var world = new World(Alone(5, At(4, FaultKind.Full, 2)));
         var outcome = world.Run();
@@ -85,7 +85,7 @@ public class BasicWorldTests
     [InlineData("autopilot", 202701024006465, null), InlineData("two-clusters", 202701024007643, null)]
     [InlineData("autopilot", 202701025000467, null), InlineData("autopilot", 202701026005791, null)]
     [InlineData("autopilot", 202701027005182, null)]
-    public void A_seed_that_once_revealed_a_bug_breaks_no_property(string world, long seed, int? members)
+    public void Seeds_that_once_revealed_a_bug_now_pass_all_checkers(string world, long seed, int? members)
     {
         // Generate the scenario as it was when the seed revealed its bug: with frequent faults, and without the extra faults that
         // AddsFaults enables.

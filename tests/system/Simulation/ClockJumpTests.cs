@@ -12,7 +12,7 @@ public class ClockJumpTests
 
     [Theory]
     [InlineData(1), InlineData(2), InlineData(3)]
-    public void Clocks_that_jump_by_a_year_change_no_answer(int seed)
+    public void Wall_clock_jumps_of_a_year_violate_no_guarantee(int seed)
     {
         var faults = new List<Fault>();
         for (byte member = 1; member <= 3; member++)

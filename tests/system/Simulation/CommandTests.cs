@@ -73,7 +73,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task An_unknown_world_lists_all_worlds_with_their_purposes()
+    public async Task An_unknown_world_option_fails_and_lists_the_available_worlds()
     {
         var (code, _, errors) = await Simulate("--world", "mars");
         Assert.Equal(Refused, code);
@@ -95,7 +95,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_short_campaign_names_the_properties_that_held_instead_of_its_coverage()
+    public async Task A_run_of_under_1000_seeds_lists_the_checked_properties_but_no_coverage_statistics()
     {
         var (_, output, _) = await Simulate("--seed", "5", "--seeds", "999", "--shard", "1/500", "--members", "1");
         Assert.Matches(@"These properties held:\s+consensus .*\s+durability ", output);
@@ -114,7 +114,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_long_campaign_lists_the_worlds_that_never_ran()
+    public async Task A_run_of_1000_seeds_lists_the_scenario_families_that_it_never_covered()
     {
         var (_, output, _) = await Simulate("--seed", "5", "--seeds", "1000", "--shard", "1/500", "--members", "1");
         var missed = WorldKinds.All.Where(static world => world.Allows(1)).Except([WorldKinds.Of(5, 1), WorldKinds.Of(505, 1)]);
@@ -123,7 +123,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_long_campaign_says_what_its_ordinary_runs_achieved()
+    public async Task A_run_of_many_seeds_prints_the_median_number_of_successful_writes()
     {
         var (_, output, _) = await Simulate("--world", "ordinary", "--seeds", "1200", "--shard", "1/400", "--members", "1");
         ulong[] seeds = [1, 401, 801];
@@ -133,7 +133,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task An_excused_run_says_why_and_that_safety_was_checked()
+    public async Task A_run_with_unsurvivable_faults_passes_and_says_that_safety_was_still_checked()
     {
         var (code, output, errors) = await Simulate("--replay", _folder.Write("lost.scenario", """
             client 1 workload=writer
@@ -148,7 +148,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task At_least_one_seed_runs_however_short_the_time_is()
+    public async Task At_least_one_seed_runs_even_with_a_tiny_time_limit()
     {
         var (code, output, errors) = await Simulate("--minutes", "0.00001", "--members", "1", "--jobs", "1");
         Assert.True(code == 0, output + errors);
@@ -170,7 +170,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task The_command_that_repeats_a_seed_names_its_world()
+    public async Task The_reproduction_command_in_the_HTML_diagram_includes_the_world_option()
     {
         await Simulate("--seed", "5", "--members", "1", "--draw", _folder["run.html"]);
         var page = await File.ReadAllTextAsync(_folder["run.html"], Cancel);
@@ -218,7 +218,7 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task An_interrupted_swarm_prints_its_progress_and_the_command_that_continues()
+    public async Task SIGTERM_during_a_multi_seed_run_prints_the_progress_and_a_command_to_resume()
     {
         const ulong First = 7, Count = 1_000_000;
         string[] line = [QuorateProcess.CommandFile(), "simulate", "--seed", "7", "--seeds", "1000000", "--members", "1", "--jobs", "1"];

@@ -22,7 +22,7 @@ public class DeploymentTests
     [InlineData("zones 2\nlink 2 1 floor=25ms", 50, 55)]
     [InlineData("zones 2\nlink 1 2 bandwidth=1000", 100, 200)]
     [InlineData("zones 2\nlink 2 3 floor=25ms", 0, 5)]
-    public void A_write_waits_for_the_processor_and_for_the_link_between_its_zones(string lines, int least, int most)
+    public void Simulated_write_latency_includes_CPU_time_and_cross_zone_network_delay(string lines, int least, int most)
     {
         var writes = Run($"members 1\nclient 1 workload=writer\n{lines}").HistoryCheckers.History.Operations
             .Where(static operation => operation.Request.Op == OpCode.SetData);
@@ -48,7 +48,7 @@ public class DeploymentTests
 
     [Theory]
     [InlineData("", true), InlineData("at 5s commit 1 for 100ms", false)]
-    public void A_downgraded_member_starts_only_if_the_upgrade_is_not_committed(string commit, bool starts)
+    public void A_downgraded_member_starts_only_if_the_format_upgrade_has_not_been_committed(string commit, bool starts)
     {
         var world = new World(ScenarioText.Parse($"at 0s downgrade 2 for 1s\nat 6s downgrade 2 for 9s\n{commit}"));
         world.Start();
@@ -61,7 +61,7 @@ public class DeploymentTests
     /// adopt that term when it joins, or the joining members could elect a leader in term 1.
     /// </summary>
     [Fact]
-    public void Members_that_join_a_new_ensemble_begin_in_its_term()
+    public void Members_that_join_a_new_cluster_adopt_its_initial_term()
     {
         for (var seed = 1; seed <= 20; seed++)
         {
@@ -81,7 +81,7 @@ public class DeploymentTests
     /// a failed transfer to one member does not delay the transfer to another.
     /// </summary>
     [Fact]
-    public void A_leader_tries_the_next_priority_at_once_if_the_highest_does_not_take_over()
+    public void If_a_transfer_to_the_highest_priority_member_fails_the_leader_immediately_tries_the_next()
     {
         var attempts = Enumerable.Range(1, 6).Select(static seed => Outcome.Of(ScenarioText.Parse(
             $"seed {seed}\nmembers 5\npriorities 2,1,0,0,0\nnetwork datagrams=yes\nstorm 8s\n"
@@ -103,7 +103,7 @@ public class DeploymentTests
     }
 
     [Fact]
-    public void The_swarm_generates_slow_CPUs_zones_and_every_deployment_fault()
+    public void Random_scenarios_include_slow_CPUs_zones_and_every_deployment_fault()
     {
         var scenarios = Enumerable.Range(1, 500).Select(static seed => Swarm.Expand((ulong)seed)).ToList();
         Assert.Contains(scenarios, static it => it.Slowdown > 100);

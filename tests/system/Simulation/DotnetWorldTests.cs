@@ -12,7 +12,7 @@ public sealed class DotnetWorldTests
     private static readonly string[] Queues = [ApiPaths.Lock, ApiPaths.ReadWriteLock, ApiPaths.Semaphore, ApiPaths.Election];
 
     [Fact]
-    public void Seeds_cover_both_outcomes_of_optimistically_creating_a_lock_path()
+    public void Random_scenarios_cover_both_Ok_and_NodeExists_when_a_client_optimistically_creates_a_lock_path()
     {
         HashSet<ErrorCode> unreached = [ErrorCode.Ok, ErrorCode.NodeExists];
         for (ulong seed = 1; seed <= 300 && unreached.Count > 0; seed++)

@@ -15,7 +15,7 @@ public class DrawingTests
     /// <summary>The seeds cover both stream and datagram networks, with message loss, duplication, crashes and partitions.</summary>
     [Theory]
     [InlineData("queued-inputs", 3, 3), InlineData("ordinary", 66, 3), InlineData("ordinary", 2, 1)]
-    public void Drawing_a_run_does_not_change_its_digest(string world, int seed, int members)
+    public void Recording_a_diagram_does_not_change_the_run_digest(string world, int seed, int members)
     {
         var scenario = WorldKinds.Named(world).Expand((ulong)seed, members);
         var plain = Outcome.Of(scenario);
@@ -24,7 +24,7 @@ public class DrawingTests
     }
 
     [Fact]
-    public void The_page_needs_no_other_files_and_has_at_most_a_few_megabytes()
+    public void The_HTML_diagram_is_self_contained_and_under_6_MB()
     {
         var (page, _) = SpaceTimeDiagram.Draw(WorldKinds.Ordinary.Expand(12, members: 3), violation: null, Command);
         Assert.True(page.Length < 6_000_000, $"{page.Length} characters");
@@ -36,7 +36,7 @@ public class DrawingTests
     }
 
     [Fact]
-    public void Messages_arrive_after_they_were_sent_or_are_lost()
+    public void The_diagram_shows_each_message_as_either_lost_or_delivered_after_it_was_sent()
     {
         // Use a datagram network that loses, duplicates and reorders messages.
         var scenario = WorldKinds.Named("queued-inputs").Expand(3, members: 3);
@@ -60,7 +60,7 @@ public class DrawingTests
     }
 
     [Fact]
-    public void Messages_of_a_broken_stream_are_lost_and_those_held_by_a_cut_arrive_later()
+    public void The_diagram_shows_messages_sent_into_a_partition_as_lost_or_delivered_after_it_heals()
     {
         var cut = new Fault
         {
@@ -97,7 +97,7 @@ public class DrawingTests
     }
 
     [Fact]
-    public void The_page_shows_the_roles_of_members_and_the_operations_of_clients()
+    public void The_diagram_shows_member_roles_and_client_operations()
     {
         var scenario = WorldKinds.Ordinary.Expand(12, members: 3);
         var (page, outcome) = SpaceTimeDiagram.Draw(scenario, violation: null, Command);
@@ -121,7 +121,7 @@ public class DrawingTests
     /// </summary>
     [Theory]
     [InlineData(""), InlineData("client 3 workload=writer think=1ms")]
-    public void The_page_has_the_messages_of_the_first_takeover_and_ignores_releases(string busyClient)
+    public void The_diagram_focuses_on_the_first_lock_failover_rather_than_on_normal_releases(string busyClient)
     {
         var scenario = ScenarioText.Parse($"""
             settings minSession=1s
@@ -143,7 +143,7 @@ public class DrawingTests
     }
 
     [Fact]
-    public void The_page_of_a_missed_expectation_opens_at_the_first_takeover()
+    public void The_diagram_for_a_failed_scenario_expectation_opens_at_the_first_lock_failover()
     {
         var scenario = ScenarioText.Parse("""
             client 1 workload=naive think=200ms session=4s

@@ -10,7 +10,7 @@ namespace Quorate.Tests.Simulation;
 public sealed class FailpointTests
 {
     [Fact]
-    public void A_branch_that_is_not_enabled_is_named_as_unreached()
+    public void A_run_lists_the_failpoints_that_it_never_reached()
     {
         var unreached = Run("at 3s enable leader for 1s logFull").Faults.UnreachedFailpoints.ToList();
         Assert.DoesNotContain("logFull", unreached);
@@ -18,7 +18,7 @@ public sealed class FailpointTests
     }
 
     [Fact]
-    public void A_one_shot_failpoint_fires_once_per_enable_fault() =>
+    public void A_one_shot_failpoint_fires_only_once_while_it_is_enabled() =>
         Assert.Equal(1, Run("at 3s enable leader for 3s transferNow\nexpect elections 2..2").Faults[FaultClass.RareBranch]);
 
     [Fact]

@@ -18,7 +18,7 @@ public class FaultAtlasTests
         """;
 
     [Fact]
-    public void The_core_may_be_corrupted_where_a_majority_is_intact()
+    public void The_simulator_may_corrupt_the_leaders_journal_if_a_majority_has_intact_copies()
     {
         var outcome = Run("members 3\nat 4s rot leader journal\nat 6s crash leader for 1s lose");
         Assert.Empty(outcome.IneffectiveFaults);
@@ -26,7 +26,7 @@ public class FaultAtlasTests
     }
 
     [Fact]
-    public void One_voter_of_the_core_stays_intact()
+    public void The_simulator_leaves_the_disk_of_at_least_one_voter_uncorrupted()
     {
         var outcome = Run("members 3\n" + Rots("1", 20, from: 4000) + Rots("2", 20, from: 5000) + Rots("3", 20, from: 6000));
         var rotten = outcome.Scenario.Faults.Except(outcome.IneffectiveFaults).Select(static fault => fault.Targets[0].Number).Distinct();
@@ -35,11 +35,11 @@ public class FaultAtlasTests
 
     [Theory]
     [InlineData("at 4s kill 3 for 2s after journal", 0), InlineData("at 4s cut 3 | others for 2s", 1)]
-    public void The_last_batch_is_corrupt_only_if_the_tail_mark_proves_that_it_existed(string end, int rots) =>
+    public void The_simulator_corrupts_the_last_journal_batch_only_if_a_tail_mark_makes_that_detectable(string end, int rots) =>
         Assert.Equal(rots, Run($"members 3\ncalm 20s core=1,2\n{end}\nat 5s rot 3 journal end").Faults[FaultClass.BitRot]);
 
     [Fact]
-    public void Data_that_no_other_disk_has_is_not_corrupted() =>
+    public void The_simulator_does_not_corrupt_the_only_copy_of_a_journal() =>
         Assert.Equal(20, Run("members 1\n" + Rots("1", 20, from: 4000)).IneffectiveFaults.Count);
 
     [Fact]
@@ -51,7 +51,7 @@ public class FaultAtlasTests
     }
 
     [Fact]
-    public void While_the_core_is_corrupt_the_other_disks_lose_nothing()
+    public void Disk_faults_on_the_minority_are_skipped_while_the_surviving_majority_has_corruption()
     {
         const string Others = "at 5s wipe 3 for 1s\nat 6s lie 3 for 1s\nat 7s misdirect 3 journal";
         var outcome = Run("members 3\ncalm 20s core=1,2 others=well\n" + Rots("1", 20, from: 3000) + Others);
@@ -65,7 +65,7 @@ public class FaultAtlasTests
     /// the journal, so a restart loses them.
     /// </summary>
     [Fact]
-    public void A_core_that_lost_acknowledged_data_to_corrupt_disks_is_excused()
+    public void A_run_does_not_fail_if_injected_corruption_destroyed_all_copies_of_an_acknowledged_entry()
     {
         var outcome =
             Run("members 3\nat 3s rot 1 journal\nat 3.2s rot 2 journal\nat 4s cut 3 | 1,2 for 3s\nat 6s crash 1,2 for 300ms lose");

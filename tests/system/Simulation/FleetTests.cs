@@ -28,13 +28,13 @@ public class FleetTests
     [InlineData("at 5s cut c2,c3 | others for 9s", "expirations 7..7")]
     [InlineData("at 5s kill 1,2,3 for 100ms", "setWatches 8")]
     [InlineData("network clientBreaks=100000 eventBreaks=300000", "lostReplies 10")]
-    public void A_fault_hits_the_whole_fleet_and_the_fleet_recovers(string fault, string expected) =>
+    public void A_fault_on_a_client_fleet_affects_all_of_its_clients_and_they_all_recover(string fault, string expected) =>
         Assert.Null(Outcome.Of(ScenarioText.Parse($"{Small}{fault}\nexpect {expected}")).Violation);
 
     [Theory]
     [InlineData("at 3s pause c1 for 3s", "has the list of")]
     [InlineData("at 4.5s kill c3 for 1.4s", "4 waiters run, but /waiters has 8 children")]
-    public void A_fleet_that_is_out_of_date_in_the_calm_is_reported(string fault, string finding)
+    public void The_checker_reports_clients_that_are_still_out_of_date_after_the_faults_end(string fault, string finding)
     {
         var (world, checker) = RunUntil(fault, 5.99);
         world.Enter(Phase.Calm);
@@ -43,7 +43,7 @@ public class FleetTests
     }
 
     [Fact]
-    public void Load_that_goes_on_in_the_calm_is_reported()
+    public void The_checker_reports_load_that_stays_high_after_the_faults_end()
     {
         var (world, checker) = RunUntil("", 8);
         world.Calm();
@@ -82,7 +82,7 @@ public class FleetTests
     }
 
     [Fact]
-    public void A_release_that_wakes_two_waiters_is_reported()
+    public void The_checker_reports_a_lock_release_that_wakes_two_waiters()
     {
         var (world, checker) = RunUntil("", 3);
         checker.RunEnding(world.Now);
@@ -95,7 +95,7 @@ public class FleetTests
 
     [Theory]
     [InlineData("messages"), InlineData("bytes"), InlineData("flushes"), InlineData("work")]
-    public void A_run_that_exceeds_a_budget_fails(string budget) => Assert.EndsWith(
+    public void A_run_fails_if_it_exceeds_the_scenarios_limit_on_messages_bytes_flushes_or_work(string budget) => Assert.EndsWith(
         "more than the scenario allows.", Outcome.Of(ScenarioText.Parse($"{Small}expect {budget} 0..10")).Violation?.Text,
         StringComparison.Ordinal);
 
@@ -104,15 +104,15 @@ public class FleetTests
     [InlineData("workload=waiter count=0", "is not a valid fleet")]
     [InlineData("workload=waiter count=10001", "is not a valid fleet")]
     [InlineData("workload=waiter start=40s", "must start before the storm ends")]
-    public void An_impossible_fleet_is_refused(string client, string error) => Assert.Contains(
+    public void A_client_fleet_with_an_invalid_workload_count_or_start_time_is_rejected(string client, string error) => Assert.Contains(
         error, Assert.Throws<FormatException>(() => ScenarioText.Parse($"client 1 {client}")).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void The_shrinker_halves_fleets() =>
+    public void The_shrinker_tries_halving_the_number_of_clients_in_a_fleet() =>
         Assert.Contains(Reductions.FewerClients(ScenarioText.Parse(Small)), static smaller => smaller.Clients is [{ Count: 3 }, _, _]);
 
     [Fact]
-    public void The_swarm_draws_small_fleets_now_and_then_and_large_ones_rarely()
+    public void A_few_percent_of_seeds_generate_client_fleets_and_few_of_those_exceed_1000_clients()
     {
         var fleets = WorldKinds.Named("fleets");
         Assert.InRange(Enumerable.Range(1, 32_000).Count(seed => WorldKinds.Of((ulong)seed, 3) == fleets), 500, 1500);

@@ -33,7 +33,7 @@ public class LeaseRowTests
     }
 
     [Fact]
-    public void A_late_reply_causes_two_leaders()
+    public void A_database_lease_timed_from_a_delayed_reply_allows_two_leaders()
     {
         var (row, checker) = (new Row(), new LockExclusion(() => _now, isWithinBound: true));
         Assert.True(row.TryTake("a", At(0)));
@@ -49,7 +49,7 @@ public class LeaseRowTests
     }
 
     [Fact]
-    public void A_lease_counted_from_the_request_has_one_leader()
+    public void A_database_lease_timed_from_sending_the_request_prevents_two_leaders()
     {
         var (row, checker) = (new Row(), new LockExclusion(() => _now, isWithinBound: true));
         var asked = At(0);
@@ -63,7 +63,7 @@ public class LeaseRowTests
     }
 
     [Fact]
-    public void A_pause_between_check_and_write_causes_two_leaders_that_cannot_be_distinguished()
+    public void Without_fencing_tokens_a_pause_between_lease_check_and_write_lets_a_stale_leader_write()
     {
         var (row, ledger) = (new Row(), new FencedResource("ledger", () => _now, static _ => { }));
         Assert.True(row.TryTake("a", At(0)));
@@ -76,7 +76,7 @@ public class LeaseRowTests
     }
 
     [Fact]
-    public void With_a_token_the_old_leader_is_refused()
+    public void With_fencing_tokens_a_stale_leaders_write_is_rejected()
     {
         var ledger = new FencedResource("ledger", () => _now, static _ => { });
         Assert.True(ledger.Act("a", new(1), mayAct: true, ""));

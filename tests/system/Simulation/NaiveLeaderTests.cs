@@ -29,11 +29,11 @@ public sealed class NaiveLeaderTests
 
     [Theory]
     [InlineData("none", "Expectations"), InlineData("0", "Expectations"), InlineData("1", null)]
-    public void Expect_counts_overlaps_of_naive_leaders(string count, string? checker) =>
+    public void The_expect_overlaps_directive_counts_simultaneous_naive_leaders(string count, string? checker) =>
         Assert.Equal(checker, Run($"{Cut}\nexpect overlaps {count}").Violation?.Checker);
 
     [Fact]
-    public void A_fault_on_the_holder_prefers_a_lease_holder_to_a_naive_leader() =>
+    public void The_holder_fault_target_picks_a_client_with_a_lease_over_a_leader_without_one() =>
         Assert.Null(Run($"client 4 workload=job think=200ms session=2s\n{Cut}\nexpect fenced 1\nexpect overlaps none").Violation);
 
     private static Outcome Run(string lines) => Outcome.Of(ScenarioText.Parse($"""

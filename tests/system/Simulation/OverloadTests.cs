@@ -10,7 +10,7 @@ public class OverloadTests
 {
     [Theory]
     [InlineData(1), InlineData(3), InlineData(5)]
-    public void The_steady_load_is_30_to_70_percent(int members)
+    public void Overload_scenarios_have_a_baseline_utilization_of_30_to_70_percent(int members)
     {
         var drawn = Enumerable.Range(1, 200).Select(seed => OverloadWorld.Steady(new() { Seed = (ulong)seed, Members = members }))
             .OrderBy(static scenario => scenario.Slowdown).ToList();

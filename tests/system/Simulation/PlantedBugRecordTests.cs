@@ -28,7 +28,7 @@ public sealed partial class PlantedBugRecordTests
     private static readonly string ScenarioFolder = Path.Combine(DotnetCommand.Root, "tests", "system", "Simulation", "scenarios");
 
     [Fact]
-    public void Each_checker_keeps_a_planted_bug()
+    public void Every_checker_that_is_not_exempt_detects_at_least_one_planted_bug()
     {
         var table = Lines("simulation/README.md").SkipWhile(static line => line != "| name | property |")
             .TakeWhile(static line => line.Length > 0);
@@ -40,15 +40,15 @@ public sealed partial class PlantedBugRecordTests
     }
 
     [Fact]
-    public void Each_recorded_seed_names_a_world() => Assert.All(
+    public void The_world_recorded_for_each_planted_bug_exists() => Assert.All(
         Record().Where(static pin => pin.Checker != "CostSearch"), static pin => Assert.NotNull(WorldKinds.Find(pin.World)));
 
     [Fact]
-    public void Scenarios_name_only_recorded_bugs() =>
+    public void Scenario_files_refer_only_to_known_planted_bugs() =>
         Assert.Empty(Scenarios().SelectMany(static it => it.Scenario.FailsWith).Except(Record().Select(static pin => pin.Bug)));
 
     [Fact]
-    public void Scenarios_name_their_planted_bugs_with_fails_with_and_not_in_comments() => Assert.All(
+    public void Scenarios_list_planted_bugs_in_the_fails_with_directive_rather_than_in_comments() => Assert.All(
         Directory.GetFiles(ScenarioFolder), static file => Assert.DoesNotMatch("#.*Fails (with|if) ", File.ReadAllText(file)));
 
     internal static IEnumerable<(string Name, Scenario Scenario)> Scenarios() => Directory.GetFiles(ScenarioFolder, "*.scenario")

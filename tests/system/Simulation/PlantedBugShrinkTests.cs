@@ -13,7 +13,7 @@ public sealed class PlantedBugShrinkTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public async Task A_snapshot_without_its_flush_is_shrunk_to_one_crash_and_few_clients()
+    public async Task The_scenario_for_the_SnapshotNotFlushed_bug_shrinks_to_one_crash_and_a_few_clients()
     {
         var (file, page) = (Path.Combine(_folder.FullName, "small.scenario"), Path.Combine(_folder.FullName, "small.html"));
         var (code, output, _) = await PlantedBugTests.Run("shrink", "SnapshotNotFlushed", "ordinary", "8", "1", "150", file, page);

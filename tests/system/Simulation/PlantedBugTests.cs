@@ -29,7 +29,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
 
     [Theory]
     [MemberData(nameof(Recorded))]
-    public void The_swarm_finds_the_bug(string mutant)
+    public void The_simulator_detects_each_planted_bug(string mutant)
     {
         var message = replay.Lines.Find(line => line.StartsWith(mutant + " ", StringComparison.Ordinal))
             ?? $"Nothing was told: {replay.Errors}";
@@ -37,7 +37,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     }
 
     [Fact]
-    public void No_checker_loses_its_last_planted_bug()
+    public void Every_checker_with_recorded_planted_bugs_still_detects_at_least_one()
     {
         var news = string.Join('\n', replay.Lines.Where(static line => !line.Contains(" caught by ", StringComparison.Ordinal)));
         TestContext.Current.TestOutputHelper!.WriteLine(news);
@@ -63,7 +63,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     }
 
     [Fact]
-    public async Task The_shipped_kernel_passes() => Assert.Equal(1, (await Run("None", "--seeds", "3", "--members", "1")).Code);
+    public async Task Seeds_pass_without_a_planted_bug() => Assert.Equal(1, (await Run("None", "--seeds", "3", "--members", "1")).Code);
 
     [Fact]
     public async Task An_unknown_bug_name_is_a_usage_error() => Assert.Equal(2, (await Run("Unheard")).Code);

@@ -25,7 +25,7 @@ public sealed class SilentLinkTests : IDisposable
 
     [Theory]
     [InlineData(1, null), InlineData(2, null), InlineData(1, Secret), InlineData(2, Secret)]
-    public async Task A_silent_link_is_replaced_whichever_side_notices(byte noticingId, string? secret)
+    public async Task Either_member_closes_an_unresponsive_peer_link_and_the_two_reconnect(byte noticingId, string? secret)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "elsewhere, a member answers pings without its kernel thread");
         var interval = TimeSpan.FromMilliseconds(10);
@@ -41,7 +41,7 @@ public sealed class SilentLinkTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task An_idle_link_stays_up_and_still_rejects_a_duplicate_id(bool isPolled)
+    public async Task An_idle_peer_link_stays_up_and_a_second_process_with_the_same_id_is_rejected(bool isPolled)
     {
         var (one, two, _) = await Pair(secret: null, isPolled);
         var link = one.LinkWith(two);

@@ -26,7 +26,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void Progress_is_reported_only_when_a_full_socket_takes_more()
+    public void Progressed_fires_only_when_a_previously_full_socket_accepts_more_bytes()
     {
         var progressed = 0;
         var output = new SocketOutput(_transport, _budget) { Drained = () => { }, Ended = () => { }, Progressed = () => progressed++ };
@@ -39,7 +39,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void Remaining_bytes_follow_in_order_when_there_is_space()
+    public void Buffered_bytes_are_sent_in_order_as_the_socket_drains()
     {
         _transport.Room = 10;
         Append(0, 30);
@@ -60,7 +60,7 @@ public sealed class SocketOutputTests : IDisposable
     [InlineData(70_000, 1)]
     [InlineData(65_536, 3)]
     [InlineData(30_000, 7)]
-    public void Large_amounts_follow_in_order(int length, int times)
+    public void Large_buffered_replies_are_sent_in_order_as_the_socket_drains(int length, int times)
     {
         var budget = new OutputBudget(congestion: 1000, each: 1 << 20, all: 1 << 20);
         var output = new SocketOutput(_transport, budget) { Drained = () => _drained++, Ended = () => _ended++ };
@@ -134,7 +134,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void A_client_that_never_reads_is_disconnected_at_its_limit()
+    public void Output_to_a_client_that_never_reads_is_rejected_above_the_per_connection_limit()
     {
         _transport.Room = 0;
         var accepted = 0;
@@ -192,7 +192,7 @@ public sealed class SocketOutputTests : IDisposable
     /// reads, which completes the server's pending send.
     /// </summary>
     [Fact]
-    public void Output_evictions_match_a_least_recently_active_model() =>
+    public void Clients_are_evicted_in_least_recently_active_order_when_total_output_exceeds_the_limit() =>
         Gen.Select(Gen.Int[0, 4], Gen.Int[-40, 80]).Array[0, 60].Sample(static steps =>
         {
             const int each = 150, all = 300;
@@ -235,7 +235,7 @@ public sealed class SocketOutputTests : IDisposable
         });
 
     [Fact]
-    public void A_reply_shared_by_many_clients_is_stored_once_and_freed_after_the_last_one() =>
+    public void A_reply_shared_by_many_clients_is_stored_once_and_freed_when_no_client_needs_it() =>
         Gen.Select(Gen.Int[0, 200_000], Gen.Bool).Array[2, 6].Sample(static clients =>
         {
             const int length = 500_000, chunk = 1 << 16;
@@ -262,7 +262,7 @@ public sealed class SocketOutputTests : IDisposable
         }, iter: 30);
 
     [Fact]
-    public void An_ended_connection_is_shut_down_when_everything_is_sent_and_accepts_nothing_more()
+    public void End_discards_later_output_and_shuts_the_socket_down_once_buffered_bytes_are_sent()
     {
         _transport.Room = 0;
         Append(0, 10);
@@ -277,7 +277,7 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void An_ended_connection_without_unsent_bytes_is_shut_down_at_once()
+    public void End_shuts_the_socket_down_immediately_if_nothing_is_buffered()
     {
         Assert.True(_output.End());
         Assert.True(_output.End());
@@ -287,7 +287,7 @@ public sealed class SocketOutputTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_broken_connection_releases_its_memory_and_ends_once(bool atOnce)
+    public void A_failed_send_frees_the_buffered_output_and_fires_Ended_exactly_once(bool atOnce)
     {
         _transport.Room = 0;
         _transport.Broken = atOnce;

@@ -28,7 +28,7 @@ public sealed class SocketPollerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task The_requests_of_all_ready_sockets_are_queued_before_a_batch_and_none_runs_inline()
+    public async Task One_poll_queues_the_requests_of_all_readable_sockets_without_processing_any_inline()
     {
         const int Clients = 300;
         var mailbox = new Mailbox<QueuedInput>(1024, 1 << 20, _poller);
@@ -62,7 +62,7 @@ public sealed class SocketPollerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_that_floods_gets_one_receive_in_a_round()
+    public async Task A_flooding_client_is_read_only_once_per_polling_round()
     {
         var (_, transport) = ConnectAndSend(100);
         for (var round = 0; round < 10; round++)
@@ -98,7 +98,7 @@ public sealed class SocketPollerTests : IDisposable
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task An_aborted_connection_is_reset_and_sends_nothing_to_the_next_owner_of_its_descriptor()
+    public async Task An_aborted_connection_is_reset_and_cannot_send_on_a_reused_file_descriptor()
     {
         var (client, transport) = ConnectAndSend(0);
         var receiving = transport.Receive(new byte[10]).AsTask();

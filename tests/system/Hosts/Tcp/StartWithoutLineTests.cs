@@ -34,7 +34,7 @@ public sealed class StartWithoutLineTests : IDisposable
 
     [Theory]
     [InlineData("3"), InlineData(null)]
-    public void The_id_and_addresses_come_from_the_data_directory_and_bootstrapping_is_disabled(string? myid)
+    public void An_unlisted_member_uses_its_stored_id_and_addresses_and_cannot_bootstrap_a_cluster(string? myid)
     {
         var options = Read(Others, myid, "quorate.founders=1,2,3");
         Assert.Equal((new ServerId(3), false), (options.Settings.Id, options.Settings.MayFoundEnsemble));
@@ -44,7 +44,7 @@ public sealed class StartWithoutLineTests : IDisposable
     }
 
     [Fact]
-    public void The_latest_stored_address_is_used_unless_the_members_file_has_a_line()
+    public void A_member_listens_on_its_latest_stored_address_unless_the_members_file_lists_it()
     {
         Reconfig("server.3=moved:2999:3888;2182", leaving: null);
         Assert.Equal("moved", Read(Others, "3").Peers!.Listen.Host);
@@ -64,7 +64,7 @@ public sealed class StartWithoutLineTests : IDisposable
 
     [Theory]
     [InlineData("3", "there is no line server.3"), InlineData(null, "myid is missing")]
-    public void A_server_that_knows_of_its_removal_is_refused(string? myid, string words)
+    public void An_unlisted_server_does_not_start_if_its_data_shows_that_it_was_removed(string? myid, string words)
     {
         Reconfig(joining: null, leaving: "3");
         Reconfig("server.2=host2:2999:3888;2181", leaving: null);

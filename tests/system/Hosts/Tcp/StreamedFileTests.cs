@@ -31,7 +31,7 @@ public sealed class StreamedFileTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_long_log_takes_little_memory_even_with_a_corrupt_length(bool isCorrupt)
+    public void Importing_a_large_log_uses_little_memory_even_if_a_record_length_is_corrupt(bool isCorrupt)
     {
         var log = new LogFile();
         for (var zxid = 1; zxid <= Records; zxid++)
@@ -52,7 +52,7 @@ public sealed class StreamedFileTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public void A_snapshot_is_checked_in_little_memory_and_then_loaded(bool isGzip)
+    public void A_large_ZooKeeper_snapshot_is_validated_with_little_memory_and_can_then_be_loaded(bool isGzip)
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
@@ -67,7 +67,7 @@ public sealed class StreamedFileTests : IDisposable
     }
 
     [Fact]
-    public void A_corrupt_gzip_file_is_skipped()
+    public void Import_skips_a_corrupt_gzip_snapshot_and_uses_an_older_one()
     {
         Write("snapshot.0", Vectors.Bytes("snapshot.0"));
         Write("log.1", Vectors.Bytes("log.1"));

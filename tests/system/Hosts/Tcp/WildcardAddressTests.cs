@@ -17,7 +17,7 @@ public sealed class WildcardAddressTests : IAsyncDisposable
     [InlineData("0.0.0.0")]
     [InlineData("[::]")]
     [InlineData("[0:0:0:0:0:0:0:0]")]
-    public async Task Members_with_wildcard_addresses_start_an_ensemble_with_addresses_that_all_can_use(string host)
+    public async Task A_cluster_bootstrapped_with_wildcard_addresses_lists_reachable_member_addresses(string host)
     {
         Configure(host, 1, 2, 3, 4);
         await _members.Start(1, 2, 3, 4);
@@ -55,7 +55,7 @@ public sealed class WildcardAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_server_with_a_wildcard_address_becomes_an_ensemble_of_three()
+    public async Task A_single_server_with_a_wildcard_address_can_grow_to_three_members()
     {
         _members.Configure(1, _members.Line(1, host: "0.0.0.0"));
         await _members.Start(1);

@@ -219,7 +219,7 @@ public class ZooConfigTests
 
     [Theory]
     [MemberData(nameof(Honoured), DisableDiscoveryEnumeration = true)]
-    public void A_key_of_a_zoo_cfg_is_honoured(string key, string value, Func<ServerOptions, object?> read, object? expected)
+    public void A_supported_zoo_cfg_key_takes_effect(string key, string value, Func<ServerOptions, object?> read, object? expected)
     {
         ArgumentNullException.ThrowIfNull(read);
         var options = Read(key, value);
@@ -248,7 +248,7 @@ public class ZooConfigTests
     /// scheduling.
     /// </summary>
     [Fact]
-    public void Every_limit_that_protects_a_server_from_its_clients_has_a_key()
+    public void Every_limit_that_protects_a_server_from_its_clients_is_configurable()
     {
         string[] others =
         [
@@ -270,7 +270,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void Options_that_an_application_logs_show_no_secret()
+    public void ToString_of_the_server_options_reveals_no_secrets()
     {
         var tls = new TlsOptions { KeyStore = "/keys", KeyStorePassword = "sesame", TrustStorePassword = "sesame" };
         var peers = new PeerOptions { Listen = new("::1", 2888, "server.1"), Secret = "sesame", Tls = tls };
@@ -305,7 +305,7 @@ public class ZooConfigTests
     [Theory]
     [InlineData("ssl.quorum.client.keyStore.location"), InlineData("ssl.quorum.client.keyStore.password")]
     [InlineData("ssl.quorum.client.keyStore.type"), InlineData("ssl.quorum.server.trustStore.location")]
-    public void A_key_for_a_second_member_certificate_is_ignored_with_the_alternatives(string key)
+    public void Keys_for_separate_peer_client_and_server_stores_are_ignored_and_alternatives_are_logged(string key)
     {
         var note = Assert.Single(Read(key, "x").Notes, note => note.Text.Contains($"{key} is ignored", StringComparison.Ordinal));
         Assert.Contains("one certificate for both serverAuth and clientAuth, or a peer secret", note.Text, StringComparison.Ordinal);
@@ -344,11 +344,11 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void A_very_deep_folder_is_refused() =>
+    public void An_excessively_nested_dataLogDir_path_is_rejected() =>
         Assert.Throws<StartRefusedException>(() => Read($"{Least}dataLogDir={string.Join('/', Enumerable.Repeat("a", 3000))}"));
 
     [Fact]
-    public void A_line_that_a_later_one_overrides_gets_a_warning()
+    public void A_key_that_is_set_again_with_a_different_value_causes_a_warning()
     {
         var notes = Read(Least + "audit.enable=true\naudit.enable=false\naudit.enable=false\n").Notes;
         Assert.Matches("zoo.cfg:3: audit.enable has no effect, because .*zoo.cfg:5 overrides it",
@@ -356,7 +356,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void Version_and_environment_have_the_fields_that_scripts_read()
+    public void The_version_string_and_envi_output_follow_ZooKeepers_format()
     {
         var settings = Read(Least).Settings;
         Assert.Matches(@"^3\.9\.\d+-quorate, built on \d{4}-\d\d-\d\d \d\d:\d\d UTC$", settings.Version);
@@ -383,7 +383,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void Both_HTTP_ports_are_open_to_this_machine_alone_unless_an_address_is_configured()
+    public void The_admin_and_metrics_ports_listen_on_loopback_unless_an_address_is_configured()
     {
         var options =
             Read(Least + $"admin.enableServer=true\nadmin.commandURL=/c\nadmin.idleTimeout=500\nmetricsProvider.className={Prometheus}\n");
@@ -403,7 +403,7 @@ public class ZooConfigTests
     [InlineData("admin.enableServer=true\nadmin.forceHttps=true", "admin.serverPort stays closed, because it does not support TLS")]
     [InlineData("metricsProvider.className=com.example.Mine", "Java classes are not supported")]
     [InlineData("metricsProvider.httpPort=7000", "no effect without metricsProvider.className")]
-    public void An_HTTP_port_stays_closed_and_the_log_says_why(string text, string? why)
+    public void Disabled_unsupported_or_incomplete_HTTP_settings_open_no_HTTP_port(string text, string? why)
     {
         var options = Read(Least + text);
         Assert.Null(options.Http);
@@ -412,7 +412,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void The_standard_variable_of_OpenTelemetry_sets_the_collector_unless_there_is_a_key()
+    public void OTEL_EXPORTER_OTLP_ENDPOINT_sets_the_collector_unless_quorate_otlpEndpoint_is_set()
     {
         var environment = new Hashtable { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "http://usual:4318" };
         Assert.Equal("usual", new ZooConfig().AddEnvironment(environment).Build().Http!.Otlp!.Host);
@@ -445,7 +445,7 @@ public class ZooConfigTests
         Assert.Contains(part, Assert.Throws<StartRefusedException>(() => Read(text)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void Authentication_is_required_only_when_that_is_enabled()
+    public void The_enforce_auth_schemes_key_has_no_effect_without_enforce_auth_enabled()
     {
         var lax = Read(Least + "enforce.auth.schemes=digest");
         Assert.Empty(lax.Settings.RequiredSchemes);
@@ -455,7 +455,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void Passwords_may_be_in_files_of_their_own()
+    public void Key_store_and_trust_store_passwords_can_be_read_from_a_passwordPath_file()
     {
         using var folder = new TempFolder();
         var secret = folder.Write("secret", "p w\n");
@@ -466,7 +466,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void The_command_line_overrides_the_environment_then_the_section_then_the_file()
+    public void Settings_precedence_is_command_line_then_environment_then_IConfiguration_then_zoo_cfg()
     {
         using var folder = new TempFolder();
         var file = folder.Write("zoo.cfg", Least + "tickTime=100\nmaxClientCnxns=1\nsnapCount=11\njute.maxbuffer=2000\n");
@@ -486,7 +486,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void Nested_sections_are_keys_with_dots_and_may_name_a_zoo_cfg()
+    public void Nested_IConfiguration_sections_map_to_dotted_keys_and_the_config_key_loads_a_zoo_cfg()
     {
         using var folder = new TempFolder();
         var section = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
@@ -543,7 +543,7 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void A_large_frame_limit_raises_the_limits_that_depend_on_it()
+    public void A_large_jute_maxbuffer_also_raises_the_in_memory_log_and_per_connection_limits()
     {
         var limits = Read(Least + "jute.maxbuffer=50000000").Limits;
         Assert.Equal(200_000_000, limits.LogRingBytes);
@@ -555,16 +555,16 @@ public class ZooConfigTests
         Assert.Equal(TimeSpan.FromMilliseconds(20), Read(Least + "minSessionTimeout=120").Settings.HeartbeatInterval);
 
     [Fact]
-    public void A_sixth_of_the_shortest_session_timeout_is_rounded_down() =>
+    public void A_heartbeat_interval_derived_from_minSessionTimeout_is_rounded_down() =>
         Assert.Equal(TimeSpan.FromTicks(666_666), Read(Least + "minSessionTimeout=400").Settings.HeartbeatInterval);
 
     [Fact]
-    public void A_missing_file_is_refused_by_name() =>
+    public void The_error_for_a_missing_zoo_cfg_includes_its_path() =>
         Assert.Contains("/no/such/zoo.cfg", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile("/no/such/zoo.cfg")).Message,
             StringComparison.Ordinal);
 
     [Fact]
-    public void Conf_has_the_lines_of_ZooKeeper()
+    public void The_conf_command_prints_the_same_fields_as_ZooKeeper()
     {
         var lines = Read(Least + "tickTime=500\nmaxClientCnxns=7").Settings.ConfLines;
         var data = Path.GetFullPath("/d");

@@ -9,14 +9,14 @@ public sealed class ConfigurationTests
     private static readonly string LimitsText = MarkdownFile.Of("hosts/docs/reference/limits.md").Text;
 
     [Fact]
-    public void Each_key_has_a_row()
+    public void Every_supported_key_is_listed_in_the_configuration_guide()
     {
         Assert.DoesNotContain(
             ConfigKeys.Honoured, static key => !ConfigurationText.Contains($"\n| `{key.Name}` |", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void Each_limit_has_a_row()
+    public void Every_configurable_limit_is_listed_in_the_limits_reference()
     {
         var limits = ConfigKeys.Honoured.Select(static key => key.Name).Where(static key =>
             key.StartsWith("quorate.max", StringComparison.Ordinal) || key.StartsWith("max", StringComparison.Ordinal));

@@ -10,7 +10,7 @@ public sealed partial class FileNameTests
         [.. MarkdownFile.Files("*.cs").Select(static path => Path.GetRelativePath(DotnetCommand.Root, path).Replace('\\', '/'))];
 
     [Fact]
-    public void The_source_files_that_documents_name_exist() => Assert.Empty(
+    public void Every_source_file_mentioned_in_a_document_exists() => Assert.Empty(
         from document in MarkdownFile.All
         from match in FileNamePattern().Matches(document.Text)
         let name = match.Groups[1].Value

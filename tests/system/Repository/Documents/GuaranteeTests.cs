@@ -12,7 +12,7 @@ public sealed partial class GuaranteeTests
         [.. MarkdownFile.Files("*.cs").Select(static path => Path.GetRelativePath(DotnetCommand.Root, path).Replace('\\', '/'))];
 
     [Fact]
-    public void Each_promise_ends_with_its_checks()
+    public void Every_documented_guarantee_lists_the_checks_that_verify_it()
     {
         var promises = Promises();
         Assert.True(promises.Length > 15, $"only {promises.Length} promises were found");
@@ -20,14 +20,14 @@ public sealed partial class GuaranteeTests
     }
 
     [Fact]
-    public void Each_named_check_is_a_simulator_property_or_a_test_class() => Assert.Empty(
+    public void Every_check_cited_by_a_guarantee_is_an_existing_simulator_property_or_test_class() => Assert.Empty(
         from promise in Promises()
         from check in ChecksOf(promise)
         where check.EndsWith("Tests", StringComparison.Ordinal) ? !IsTestClass(check) : !IsProperty(check)
         select check);
 
     [Fact]
-    public void Each_liveness_property_names_a_planted_bug_that_is_found()
+    public void Every_documented_liveness_property_cites_a_planted_bug_that_the_simulator_detects()
     {
         var record = Read("tests/planted-bugs/catches.txt");
         var rows = Read("simulation/docs/liveness.md").Split("\n\n")

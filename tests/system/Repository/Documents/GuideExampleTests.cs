@@ -16,36 +16,36 @@ public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<Qu
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public Task The_program_in_Java_takes_the_lock() =>
+    public Task The_Java_example_in_the_client_guide_acquires_its_lock() =>
         CheckProgram("java", code => Tools.StartOfCurator(_folder.Write("Printer.java", code)));
 
     [Fact]
-    public Task The_program_in_Python_takes_the_lock()
+    public Task The_Python_example_in_the_client_guide_acquires_its_lock()
     {
         Tools.NeedKazoo();
         return CheckProgram("python", static code => new(Tools.PythonWithKazoo!, ["-c", code]));
     }
 
     [Fact]
-    public Task The_program_in_Go_takes_the_lock() => CheckProgram("go", code =>
+    public Task The_Go_example_in_the_client_guide_acquires_its_lock() => CheckProgram("go", code =>
     {
         var forDebian = code.Replace("github.com/go-zookeeper/zk", "github.com/samuel/go-zookeeper/zk", StringComparison.Ordinal);
         return Tools.StartOfGo(_folder["cache"], "run", _folder.Write("printer.go", forDebian));
     });
 
     [Fact]
-    public Task The_program_in_JavaScript_takes_the_lock() =>
+    public Task The_JavaScript_example_in_the_client_guide_acquires_its_lock() =>
         CheckProgram("javascript", code => Tools.StartOfNode(_folder.Write("printer.js", code)));
 
     [Fact]
-    public async Task The_commands_of_the_quick_start_print_what_it_shows()
+    public async Task The_quick_start_commands_print_the_documented_output()
     {
         var server = await ((IServerFixture)quorate).Server();
         await CheckTranscript(string.Concat(MarkdownFile.Of("hosts/docs/start/quick-start.md").Blocks("console")), server.Endpoint);
     }
 
     [Fact]
-    public async Task The_example_for_mutual_TLS_lets_its_client_in()
+    public async Task A_client_can_connect_by_following_the_security_guides_mutual_TLS_example()
     {
         Tools.NeedOpenSsl();
         var guide = MarkdownFile.Of("hosts/docs/operating/security.md");

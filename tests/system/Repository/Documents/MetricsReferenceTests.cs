@@ -16,7 +16,7 @@ public sealed partial class MetricsReferenceTests
     private static MarkdownFile Reference => MarkdownFile.Of("hosts/docs/reference/metrics.md");
 
     [Fact]
-    public async Task The_table_has_a_row_for_each_metric()
+    public async Task The_metrics_reference_lists_every_Prometheus_metric()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "some metrics exist only on Linux");
         var rows = FamilyPattern().Matches(await PageWithAllMetrics()).Select(RowOf).Order(StringComparer.Ordinal);
@@ -28,7 +28,7 @@ public sealed partial class MetricsReferenceTests
     }
 
     [Fact]
-    public void The_ten_metrics_of_the_guide_exist()
+    public void The_ten_metrics_in_the_monitoring_guide_appear_in_the_metrics_reference()
     {
         var rows = RowStartPattern().Matches(MarkdownFile.Of("hosts/docs/operating/monitoring.md").Text);
         Assert.Equal(10, rows.Count);

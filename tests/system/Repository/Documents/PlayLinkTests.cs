@@ -10,7 +10,7 @@ namespace Quorate.Tests.Repository.Documents;
 public sealed partial class PlayLinkTests
 {
     [Fact]
-    public void Each_link_follows_its_story_and_shows_the_result_of_its_last_move()
+    public void Every_play_link_in_the_docs_completes_one_story_step_for_each_move_it_encodes()
     {
         var links = MarkdownFile.All.SelectMany(static document => Link().Matches(document.Text))
             .DistinctBy(static link => link.Value).ToList();

@@ -10,7 +10,7 @@ public sealed class PythonExampleTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_examples_in_Python_and_CSharp_find_each_other()
+    public async Task The_Python_and_CSharp_examples_discover_each_others_service_instances()
     {
         Tools.NeedKazoo();
         using var folder = new TempFolder();

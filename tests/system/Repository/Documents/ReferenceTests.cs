@@ -13,7 +13,7 @@ public sealed partial class ReferenceTests
     /// The website builds its table of contents from this index, so an unlisted guide would be missing from the navigation.
     /// </summary>
     [Fact]
-    public void The_index_lists_each_guide()
+    public void The_documentation_index_links_to_every_guide()
     {
         var index = MarkdownFile.Of("hosts/docs/README.md");
         var folder = Path.GetFullPath(Path.GetDirectoryName(index.Path)!);

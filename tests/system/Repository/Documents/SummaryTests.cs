@@ -12,7 +12,7 @@ public sealed class SummaryTests
     [Theory]
     [InlineData(typeof(Zxid)), InlineData(typeof(Kernel.Server)), InlineData(typeof(QuorateSession)), InlineData(typeof(ILeaderService))]
     [InlineData(typeof(MemoryEnsemble)), InlineData(typeof(TlsOptions)), InlineData(typeof(QuorateServer)), InlineData(typeof(ChaosWorld))]
-    public void Only_one_part_of_a_public_type_has_a_summary(Type ofAssembly)
+    public void A_public_partial_type_has_a_doc_summary_on_only_one_declaration(Type ofAssembly)
     {
         var types = ofAssembly.Assembly.GetExportedTypes().Select(static type => $"T:{type.FullName}").ToHashSet();
         var twice = XDocument.Load(Path.ChangeExtension(ofAssembly.Assembly.Location, "xml")).Descendants("member")

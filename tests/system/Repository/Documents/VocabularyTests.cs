@@ -11,17 +11,17 @@ namespace Quorate.Tests.Repository.Documents;
 public sealed partial class VocabularyTests
 {
     [Fact]
-    public void Problem_codes_use_the_words_of_the_guides() =>
+    public void Problem_codes_contain_no_internal_terminology() =>
         Check(typeof(ProblemKinds).GetFields().Select(static kind => ((ProblemKind)kind.GetValue(null)!).Code));
 
     [Fact]
-    public void Keys_use_the_words_of_the_guides() => Check(ConfigKeys.Honoured.Select(static key => key.Name));
+    public void Configuration_keys_contain_no_internal_terminology() => Check(ConfigKeys.Honoured.Select(static key => key.Name));
 
     [Fact]
-    public void The_public_API_uses_the_words_of_the_guides() => Check(MarkdownFile.Files("PublicAPI.*.txt").SelectMany(File.ReadLines));
+    public void Public_API_names_avoid_internal_terminology() => Check(MarkdownFile.Files("PublicAPI.*.txt").SelectMany(File.ReadLines));
 
     [Fact]
-    public void The_fields_of_status_use_the_words_of_the_guides() => Check(FieldsOf(ControlJson.Default.ServerStatus));
+    public void Status_JSON_field_names_contain_no_internal_terminology() => Check(FieldsOf(ControlJson.Default.ServerStatus));
 
     private static void Check(IEnumerable<string> names)
     {

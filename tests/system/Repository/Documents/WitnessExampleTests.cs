@@ -21,7 +21,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
     [InlineData("java", false)]
     [InlineData("python", false)]
     [InlineData("python", true)]
-    public async Task The_witness_closes_the_session_of_a_killed_holder(string language, bool isZooKeeper)
+    public async Task The_witness_closes_the_session_of_a_killed_lock_holder(string language, bool isZooKeeper)
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless(OperatingSystem.IsLinux(), "a witness needs Linux");

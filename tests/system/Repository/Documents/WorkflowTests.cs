@@ -24,7 +24,7 @@ public sealed partial class WorkflowTests
     /// The owner of a third-party action could point its tag at malicious code, which could then sign and publish our releases.
     /// </summary>
     [Fact]
-    public void The_release_workflow_names_no_third_party_action() => Assert.DoesNotMatch(
+    public void The_release_workflow_uses_no_third_party_action() => Assert.DoesNotMatch(
         @"uses: (?!actions/|\./)", File.ReadAllText(Path.Combine(DotnetCommand.Root, ".github", "workflows", "release.yml")));
 
     [GeneratedRegex(@"\brun: (?!dotnet |gh release create )(\S+)")]

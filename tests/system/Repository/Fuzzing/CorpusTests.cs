@@ -7,7 +7,7 @@ namespace Quorate.Tests.Repository.Fuzzing;
 public class CorpusTests
 {
     [Fact]
-    public async Task Every_target_accepts_its_seeds_and_survives_its_corpus()
+    public async Task Every_fuzz_target_accepts_its_seed_inputs_and_runs_its_corpus_without_crashing()
     {
         var command = Tools.StartOf(QuorateProcess.FileOf("tests/fuzz", "quorate-fuzz"), "check");
         var (exit, output) = await Script.Run(command, TestContext.Current.CancellationToken);

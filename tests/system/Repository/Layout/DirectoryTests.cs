@@ -21,7 +21,7 @@ public sealed class DirectoryTests
     }
 
     [Fact]
-    public void No_project_contains_another()
+    public void No_test_project_is_nested_in_another_projects_directory()
     {
         string[] projects = [.. FilesBelow("tests/", "*.csproj").Select(static file => file[..(file.LastIndexOf('/') + 1)])];
         Assert.NotEmpty(projects);

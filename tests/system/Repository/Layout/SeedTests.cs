@@ -6,7 +6,7 @@ namespace Quorate.Tests.Repository.Layout;
 public sealed class SeedTests
 {
     [Fact]
-    public async Task The_cases_depend_only_on_the_seed_and_the_name_of_the_test()
+    public async Task Generated_property_test_cases_depend_only_on_the_seed_and_the_test_name()
     {
         var generator = SeededPropertiesAttribute.GeneratorFor(TestContext.Current.Test!.TestDisplayName);
         List<long> expected = [.. Enumerable.Range(0, 200).Select(i => Gen.Long.Generate(generator, null, out _))];

@@ -11,7 +11,7 @@ public sealed class CampaignTests
     private static readonly int[] All = [.. Enumerable.Range(0, 8)];
 
     [Fact]
-    public void Mutants_that_fail_only_together_are_not_killed()
+    public void A_mutant_counts_as_killed_only_if_it_causes_a_failure_on_its_own()
     {
         var search = Search(static run => run.Active.Contains(5) || run.Active.Length > 1);
         Assert.Equal([5], search.Try(new(1), All, new(1)).Kills.Keys);
@@ -27,7 +27,7 @@ public sealed class CampaignTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void A_trial_that_fails_without_a_mutant_kills_none(int passingRuns)
+    public void A_trial_that_also_fails_on_unmutated_code_kills_no_mutants(int passingRuns)
     {
         var runs = 0;
         var result = Search(_ => ++runs > passingRuns).Try(new(1), All, new(1));
@@ -36,7 +36,7 @@ public sealed class CampaignTests
     }
 
     [Fact]
-    public void A_resumed_campaign_repeats_no_trial_and_tests_only_the_survivors()
+    public void A_resumed_mutation_run_skips_completed_trials_and_already_killed_mutants()
     {
         using var folder = new TempFolder();
         var campaign = new Campaign([.. Enumerable.Range(0, 10).Select(static n => new Mutant($"m{n}", ""))], [new(1), new(Test: "test")]);

@@ -29,11 +29,11 @@ public sealed class MutationSiteTests
     }
 
     [Fact]
-    public void An_endless_loop_is_a_hang_even_if_its_exception_is_caught() => Assert.Equal(
+    public void A_mutant_that_loops_forever_is_reported_as_a_hang_even_inside_a_catch_all() => Assert.Equal(
         ["unmutated: done", "Omit n++;: Hang"], RunEachMutant("""var n = 0; try { while (n != 3) n++; } catch { } return "done";"""));
 
     [Fact]
-    public void Assertions_and_necessary_assignments_have_no_mutants() => Assert.Equal(
+    public void Assertions_and_assignments_required_for_compilation_are_not_mutated() => Assert.Equal(
         ["unmutated: a"], RunEachMutant("""string text; text = "a"; Invariant.Holds(text.Length > 0); return text;"""));
 
     [Theory]

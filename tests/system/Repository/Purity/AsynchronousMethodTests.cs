@@ -19,7 +19,7 @@ public sealed class AsynchronousMethodTests
     public void Only_asynchronous_methods_end_in_Async() => Assert.Empty(AsynchronousMethods.Misnamed(PublicTypes));
 
     [Fact]
-    public void No_result_can_be_disposed_before_it_is_awaited() => Assert.Empty(AsynchronousMethods.DisposableUnawaited(PublicTypes));
+    public void Async_APIs_do_not_compile_in_a_using_without_await() => Assert.Empty(AsynchronousMethods.DisposableUnawaited(PublicTypes));
 
     [Fact]
     public void Violations_of_the_async_conventions_are_detected()

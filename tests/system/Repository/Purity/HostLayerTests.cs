@@ -14,14 +14,14 @@ public sealed class HostLayerTests
     ];
 
     [Fact]
-    public void No_folder_refers_to_a_folder_above_it() => Assert.Empty(UpwardReferences(Layers));
+    public void No_host_folder_depends_on_a_higher_layer() => Assert.Empty(UpwardReferences(Layers));
 
     [Fact]
-    public void A_reference_to_a_folder_above_is_found() =>
+    public void The_layer_check_reports_a_dependency_on_a_higher_layer() =>
         Assert.Contains("QuorateServer (server) refers to KernelThread (tcp/loop)", UpwardReferences([.. Enumerable.Reverse(Layers)]));
 
     [Fact]
-    public void The_layers_are_the_folders_that_exist()
+    public void The_list_of_host_layers_matches_the_actual_source_folders()
     {
         using var tcp = Compiled("Quorate.Hosts.Tcp");
         using var server = Compiled("Quorate.Hosts.Server");

@@ -10,7 +10,7 @@ namespace Quorate.Tests.Repository.Purity;
 public sealed class NamespaceTests
 {
     [Fact]
-    public void Everything_that_a_user_of_the_client_sees_is_in_one_namespace()
+    public void The_public_client_API_is_in_the_Quorate_namespace()
     {
         var seen = new HashSet<Type>();
         var next = new Queue<Type>(
@@ -24,7 +24,7 @@ public sealed class NamespaceTests
     }
 
     [Fact]
-    public void Everything_that_a_host_sees_is_in_two_namespaces() =>
+    public void The_public_kernel_API_is_in_the_Quorate_and_Quorate_Kernel_namespaces() =>
         Assert.DoesNotContain(
             new[] { typeof(Zxid), typeof(Kernel.Server) }.SelectMany(static type => type.Assembly.GetExportedTypes()),
             static type => type.Namespace is not ("Quorate" or "Quorate.Kernel"));

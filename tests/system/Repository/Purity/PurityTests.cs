@@ -40,20 +40,20 @@ public sealed class PurityTests
     }
 
     [Theory, MemberData(nameof(Assemblies))]
-    public void The_kernel_refers_to_nothing_forbidden(string name)
+    public void The_kernel_uses_no_IO_or_nondeterministic_APIs(string name)
     {
         using var assembly = Compiled(name);
         Assert.Empty(Forbidden.In(assembly));
     }
 
     [Theory, MemberData(nameof(Assemblies))]
-    public void The_shipped_kernel_has_no_planted_bugs(string name) =>
+    public void The_production_kernel_contains_no_planted_bugs(string name) =>
         Assert.DoesNotContain(Assembly.Load(name).GetTypes(), static type =>
             type.Name.StartsWith("Bug", StringComparison.Ordinal) || type.Name.StartsWith("Planted", StringComparison.Ordinal));
 
     /// <summary>Planted bugs belong in tests/planted-bugs/patches, not in <c>#if</c> blocks in production code.</summary>
     [Fact]
-    public void Shipped_sources_have_no_conditional_code()
+    public void Production_sources_use_no_conditional_compilation()
     {
         string[] folders = ["kernel", "simulation", "hosts"];
         var sources = MarkdownFile.Files("*.cs").Where(path =>
@@ -64,7 +64,7 @@ public sealed class PurityTests
     }
 
     [Fact]
-    public void Production_code_runs_no_self_check_except_the_audit_of_a_tree()
+    public void Only_the_state_and_tree_audits_call_the_invariant_check_methods_in_production()
     {
         string[] calls = [".CheckInvariants(", ".CheckBaseline(", ".CheckContent("];
         var callers =
@@ -79,7 +79,7 @@ public sealed class PurityTests
     }
 
     [Fact]
-    public void Folders_refer_only_to_folders_below_them()
+    public void Kernel_folders_depend_only_on_lower_layers()
     {
         using var core = Compiled("Quorate.Core");
         using var server = Compiled("Quorate.Kernel");
@@ -91,21 +91,21 @@ public sealed class PurityTests
     [InlineData("server/frontend/watches", "server/frontend/connections")]
     [InlineData("server/frontend", "server/frontend/admin")]
     [InlineData("server/frontend/sessions", "server/storage/journal")]
-    public void A_folder_may_refer_downwards_and_not_upwards(string upper, string lower)
+    public void The_layering_rules_allow_dependencies_on_lower_layers_but_not_on_higher_ones(string upper, string lower)
     {
         Assert.True(FolderDependencies.MayRefer(upper, lower));
         Assert.False(FolderDependencies.MayRefer(lower, upper));
     }
 
     [Fact]
-    public void References_to_or_from_an_unlisted_folder_are_denied()
+    public void The_layering_rules_deny_references_to_or_from_a_folder_that_they_do_not_list()
     {
         Assert.False(FolderDependencies.MayRefer("server/frontend", "server/frontend/new"));
         Assert.False(FolderDependencies.MayRefer("server/frontend/new", "server/frontend/connections"));
     }
 
     [Fact]
-    public void The_banned_symbols_are_in_the_build_of_the_kernel()
+    public void The_kernel_build_enables_the_banned_API_analyzer()
     {
         var build = RepositoryFile("kernel", "Directory.Build.targets");
         Assert.Contains("Microsoft.CodeAnalysis.BannedApiAnalyzers", build, StringComparison.Ordinal);
@@ -131,7 +131,7 @@ public sealed class PurityTests
     }
 
     [Fact]
-    public void References_between_types_are_found_everywhere()
+    public void The_dependency_scan_finds_type_references_in_bases_fields_signatures_and_method_bodies()
     {
         using var example = BadExample;
         var references = example.TypeReferences()
@@ -141,7 +141,7 @@ public sealed class PurityTests
     }
 
     [Fact]
-    public void The_kernel_has_references_to_check()
+    public void The_dependency_scan_finds_known_references_in_the_kernel()
     {
         // If the metadata scan found no references at all, the other purity tests would pass vacuously.
         using var core = Compiled("Quorate.Core");

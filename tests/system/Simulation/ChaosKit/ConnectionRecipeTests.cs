@@ -10,7 +10,7 @@ namespace Quorate.Tests.Simulation.ChaosKit;
 public class ConnectionRecipeTests
 {
     [Fact]
-    public void Waits_continue_in_the_next_session_and_keep_their_timeout() => Run("at 4s pause c2 for 20s", async holder =>
+    public void Lock_barrier_and_queue_waits_outlive_a_session_and_keep_their_timeout() => Run("at 4s pause c2 for 20s", async holder =>
     {
         await using var held = await holder.Lock("/lock").AcquireAsync();
         await holder.Barrier("/barrier").RaiseAsync();
@@ -34,7 +34,7 @@ public class ConnectionRecipeTests
     });
 
     [Fact]
-    public void Waits_without_a_session_end_by_timeout_cancellation_or_disposal() => Run("at 4s kill 1 for 50s", static async connection =>
+    public void Waits_during_an_outage_end_by_timeout_cancellation_or_disposal() => Run("at 4s kill 1 for 50s", static async connection =>
     {
         await Task.Delay(TimeSpan.FromSeconds(5), connection.Time);
         var late = await Failure(connection.Lock("/lock").TryAcquireAsync());
@@ -52,11 +52,11 @@ public class ConnectionRecipeTests
     });
 
     [Fact]
-    public void A_free_lock_is_acquired_without_a_timeout_before_the_first_session() =>
+    public void TryAcquire_on_a_new_connection_waits_for_the_session_and_gets_a_free_lock() =>
         Run("", static async connection => Assert.NotNull(await connection.Lock("/lock").TryAcquireAsync()));
 
     [Fact]
-    public void A_leader_whose_work_waits_for_its_token_remains_the_leader_through_a_short_outage() =>
+    public void A_leader_callback_is_not_cancelled_by_a_short_server_outage() =>
         Run("at 10s kill 1 for 2s", static async connection =>
         {
             var leaderships = new List<Leadership>();
@@ -70,7 +70,7 @@ public class ConnectionRecipeTests
         });
 
     [Fact]
-    public void Work_that_returns_early_gives_up_the_leadership_and_runs_again_after_a_growing_backoff() =>
+    public void A_leader_callback_that_returns_releases_leadership_and_is_rerun_with_exponential_backoff() =>
         Run("", static async connection =>
         {
             var starts = new List<long>();
@@ -87,7 +87,7 @@ public class ConnectionRecipeTests
         });
 
     [Fact]
-    public void The_error_of_work_that_disposes_its_leadership_is_not_hidden() =>
+    public void RunAsync_rethrows_the_exception_of_a_leader_callback_that_disposed_its_leadership() =>
         Run("", static async connection => await Assert.ThrowsAsync<NoNodeException>(async () =>
             await connection.Election("/leader").RunAsync(
                 async leadership =>

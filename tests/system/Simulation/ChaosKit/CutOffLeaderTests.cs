@@ -9,7 +9,7 @@ public class CutOffLeaderTests
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void A_leader_stops_at_its_deadline_even_during_a_write() => Chaos.Check(seeds: 30, async world =>
+    public void A_partitioned_leader_stops_at_its_lease_deadline_even_during_a_write() => Chaos.Check(seeds: 30, async world =>
     {
         var ensemble = world.Ensemble(members: 3);
         var ledger = world.Resource("ledger");

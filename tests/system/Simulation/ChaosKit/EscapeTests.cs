@@ -25,7 +25,7 @@ public class EscapeTests
     }
 
     [Fact]
-    public void Simulated_calls_are_permitted() => Chaos.Check(seeds: 3, async world =>
+    public void Async_APIs_that_use_the_simulated_clock_are_not_reported_as_escapes() => Chaos.Check(seeds: 3, async world =>
     {
         world.Computer("a").Run(async computer =>
         {
@@ -47,7 +47,7 @@ public class EscapeTests
     });
 
     [Fact]
-    public void Nondeterministic_code_is_found_by_running_it_twice()
+    public void Nondeterministic_code_is_detected_by_running_a_seed_twice()
     {
         var runs = 0;
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>

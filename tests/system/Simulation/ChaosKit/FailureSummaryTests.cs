@@ -40,7 +40,7 @@ public class FailureSummaryTests
     }
 
     [Fact]
-    public void The_summary_of_a_failed_final_requirement_includes_the_stale_action()
+    public void The_failure_summary_for_a_custom_requirement_includes_the_action_after_lease_expiry()
     {
         var found = Assert.Throws<ChaosException>(
             () => Chaos.Replay(Scenario, world => Billing(world, _ => Requirement.That("ChargedOnce", () => "Ann paid twice."))));

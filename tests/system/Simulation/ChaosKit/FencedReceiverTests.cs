@@ -30,7 +30,7 @@ public class FencedReceiverTests
     }
 
     [Fact]
-    public void Without_the_fence_a_number_is_used_twice()
+    public void Without_fencing_token_checks_an_invoice_number_is_used_twice()
     {
         var found = Assert.Throws<ChaosException>(
             () => Chaos.Check(seeds: 20, world => Invoices(world, isHttp: true, cancels: true, comparesTokens: false)));

@@ -17,7 +17,7 @@ public class IncidentTests
             static world => BarrierWorld.World(world, static (client, path) => client.Barrier(path).WaitAsync().AsTask()));
 
     [Fact]
-    public void S_54_a_program_that_passes_a_closed_barrier_after_an_unrelated_event_is_found() =>
+    public void S_54_a_barrier_that_opens_on_an_unrelated_watch_event_is_detected() =>
         Caught("ClosedGate", static world => BarrierWorld.World(world, static async (client, path) =>
         {
             if (await client.WatchExistsAsync(path) is { Value: not null } closed)

@@ -10,7 +10,7 @@ public class InvariantTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void Database_keys_are_fenced_separately_and_their_violations_count_for_the_database() => Chaos.Check(seeds: 1, async world =>
+    public void Fencing_is_per_key_and_a_violation_on_one_key_also_fails_the_database() => Chaos.Check(seeds: 1, async world =>
     {
         var database = world.Database("shop");
         var reads = 0;
@@ -57,7 +57,7 @@ public class InvariantTests
     }
 
     [Fact]
-    public void Repaired_code_passes_the_shrunk_scenario()
+    public void A_minimized_failure_scenario_passes_once_the_application_bug_is_fixed()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 20, world => Worker(world, retakes: false)));
         Assert.Equal("KeepsAdvancing", found.Verdict);

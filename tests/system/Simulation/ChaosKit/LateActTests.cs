@@ -76,7 +76,7 @@ public class LateActTests
     });
 
     [Fact]
-    public void A_resource_that_ignores_tokens_accepts_an_older_one_and_breaks_the_requirement()
+    public void A_resource_that_ignores_fencing_tokens_violates_NeverAcceptsOlder()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>
         {

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Simulation.ChaosKit;
 public class OwnCodeTests
 {
     [Fact]
-    public void A_program_creates_reads_and_watches_as_over_TCP()
+    public void A_simulated_program_can_create_read_and_watch_znodes()
     {
         var finished = 0;
         Chaos.Check(seeds: 2, async world =>
@@ -40,7 +40,7 @@ public class OwnCodeTests
     }
 
     [Fact]
-    public void A_crash_ends_the_code_at_any_point_and_the_program_starts_again()
+    public void A_simulated_crash_stops_a_program_without_running_finally_blocks_and_restarts_it()
     {
         var told = new List<string>();
         Chaos.Replay("""
@@ -186,7 +186,7 @@ public class OwnCodeTests
     }
 
     [Fact]
-    public void An_invalid_world_is_rejected_with_a_remedy()
+    public void Misusing_the_ChaosWorld_API_fails_with_a_message_that_explains_the_fix()
     {
         Assert.Contains("Give a computer a program", Refusal(static _ => Task.CompletedTask), StringComparison.Ordinal);
         Assert.Contains("one cluster", Refusal(static world =>

@@ -68,14 +68,14 @@ public class ReadCodeTests
 
     [Theory]
     [MemberData(nameof(Hidden))]
-    public void A_forbidden_call_is_found_everywhere_and_its_method_is_named(string place)
+    public void A_real_clock_call_is_reported_in_async_iterator_generic_and_interface_methods(string place)
     {
         var found = Escape(Places[place]);
         Assert.Contains($"{place} calls DateTime.UtcNow", found, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Trusted_code_is_not_scanned() => Chaos.Check(seeds: 1, async world =>
+    public void A_trusted_type_is_not_scanned_for_nondeterministic_calls() => Chaos.Check(seeds: 1, async world =>
     {
         world.Trust(typeof(Trusted));
         world.Computer("a").Run(static computer => Trusted.Wait(computer, real: false));
@@ -83,7 +83,7 @@ public class ReadCodeTests
     });
 
     [Fact]
-    public void The_recommended_replacements_are_permitted() => Chaos.Check(seeds: 1, async world =>
+    public void The_simulated_clock_and_a_seeded_Random_are_not_reported_as_nondeterministic() => Chaos.Check(seeds: 1, async world =>
     {
         var seed = world.Seed;
         world.Computer("a").Run(async computer =>
@@ -98,12 +98,12 @@ public class ReadCodeTests
     });
 
     [Fact]
-    public void A_direct_call_of_a_records_GetHashCode_is_reported() =>
+    public void Calling_GetHashCode_directly_on_a_record_is_reported_as_nondeterministic() =>
         Assert.Contains(
             " calls GetHashCode, ", Escape(static computer => Take(new Key(computer.Name).GetHashCode())), StringComparison.Ordinal);
 
     [Fact]
-    public void Hash_codes_within_hash_tables_are_permitted() => Chaos.Check(seeds: 1, async world =>
+    public void Hash_codes_used_only_by_hash_tables_are_not_reported_as_nondeterministic() => Chaos.Check(seeds: 1, async world =>
     {
         world.Computer("a").Run(static computer =>
         {

@@ -30,7 +30,7 @@ public class StaleMasterTests
     }
 
     [Fact]
-    public void A_job_that_checks_its_fence_has_one_leader_at_a_time_under_any_faults() =>
+    public void A_job_that_checks_FenceAt_before_acting_has_one_leader_at_a_time_under_any_faults() =>
         Chaos.Check(seeds: 20, world => BatchJobs.World(world, BatchJobs.Careful, Faults.All, Storm));
 
     /// <summary>The example of <c>simulation/docs/chaos-kit.md</c>, unchanged.</summary>
@@ -70,7 +70,7 @@ public class StaleMasterTests
     }
 
     [Fact]
-    public void A_world_with_application_code_is_a_function_of_its_seed()
+    public void A_simulation_with_application_code_is_deterministic_for_a_given_seed()
     {
         static Task World(ChaosWorld world) => BatchJobs.World(world, BatchJobs.Careful, Faults.All, TimeSpan.FromMinutes(1));
         static Outcome Run(ulong seed) => new ChaosRun(World, seed).Run();

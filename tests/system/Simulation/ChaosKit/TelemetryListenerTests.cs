@@ -10,7 +10,7 @@ namespace Quorate.Tests.Simulation.ChaosKit;
 public class TelemetryListenerTests
 {
     [Fact]
-    public void A_listener_that_appears_between_two_runs_of_a_seed_changes_nothing()
+    public void Adding_an_ActivityListener_between_two_runs_of_a_seed_does_not_break_determinism()
     {
         using var listener = new ActivityListener { ShouldListenTo = static source => source.Name == ClientTelemetry.Name };
         var runs = 0;

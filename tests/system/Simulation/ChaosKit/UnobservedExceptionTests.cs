@@ -39,7 +39,7 @@ public class UnobservedExceptionTests
     /// unobserved exception.
     /// </summary>
     [Fact]
-    public void A_task_that_is_awaited_later_is_permitted()
+    public void A_failed_task_that_is_awaited_later_does_not_fail_the_run()
     {
         var caught = 0;
         Chaos.Replay("""
@@ -62,7 +62,7 @@ public class UnobservedExceptionTests
     }
 
     [Fact]
-    public void A_request_that_is_not_awaited_is_permitted() => Chaos.Check(seeds: 1, async world =>
+    public void A_failed_client_request_that_is_not_awaited_does_not_fail_the_run() => Chaos.Check(seeds: 1, async world =>
     {
         var ensemble = world.Ensemble(members: 1);
         world.Computer("a").Run(async computer =>

@@ -42,7 +42,7 @@ public sealed class AvailabilityTests
 
     [Theory]
     [InlineData("down"), InlineData("cutOff"), InlineData("onlySends"), InlineData("onlyReceives")]
-    public void Members_outside_the_core_return_and_are_needed_for_a_majority(string others)
+    public void The_final_phase_restores_all_members_and_then_tests_a_majority_that_needs_the_restored_ones(string others)
     {
         var world = new World(ScenarioText.Parse($"members 5\n{Small}calm 30s core=1,2,3 others={others}"));
         Assert.Null(world.Run().Violation);
@@ -53,7 +53,7 @@ public sealed class AvailabilityTests
     }
 
     [Fact]
-    public void A_member_that_has_lost_its_disk_is_not_repaired()
+    public void The_final_availability_check_skips_a_member_whose_disk_was_wiped()
     {
         var world = new World(ScenarioText.Parse($"{Small}calm 30s core=1,2 others=down\nat 2.5s wipe 3 for 100ms"));
         Assert.Null(world.Run().Violation);
@@ -63,7 +63,7 @@ public sealed class AvailabilityTests
     [Theory]
     [InlineData("", false)]
     [InlineData("at 2s reconfig 1 remove", true)]
-    public void An_absent_server_returns_in_the_calm_only_if_a_majority_needs_it(string change, bool isNeeded)
+    public void The_simulator_restarts_an_absent_server_early_only_if_a_majority_needs_it(string change, bool isNeeded)
     {
         var outcome = Outcome.Of(ScenarioText.Parse($"{WithOperator}calm 30s absent=3\n{change}"));
         Assert.Null(outcome.Violation);
@@ -73,7 +73,7 @@ public sealed class AvailabilityTests
     }
 
     [Fact]
-    public void An_orphaned_lock_is_named_and_the_diagram_opens_where_the_wait_began()
+    public void A_liveness_failure_names_the_orphaned_lock_and_its_diagram_shows_when_the_wait_began()
     {
         var scenario = ScenarioText.Parse(OrphanedLock);
         var violation = Outcome.Of(scenario).Violation!;

@@ -10,7 +10,7 @@ namespace Quorate.Tests.Simulation.Checking;
 public class RealServerTests
 {
     [Fact]
-    public void Conversations_with_the_real_server_pass() => Gen.ULong.Sample(seed =>
+    public void The_checkers_accept_random_histories_from_the_real_server() => Gen.ULong.Sample(seed =>
     {
         var play = new CheckedServer(seed);
         play.Run(steps: 150);
@@ -26,7 +26,7 @@ public class RealServerTests
     }
 
     [Fact]
-    public void The_workload_covers_every_request()
+    public void The_random_workload_covers_every_request_type_watch_event_and_session_change()
     {
         var play = new CheckedServer(7);
         play.Run(steps: 2500);

@@ -12,7 +12,7 @@ public sealed class StateCheckTests
     private static readonly Scenario Small = ScenarioText.Parse("members 3\nclient 1\nclient 2\nwarm-up 2s\nstorm 2s");
 
     [Fact]
-    public void Checking_invariants_counts_no_work_and_does_not_change_the_run()
+    public void Checking_invariants_changes_neither_the_work_counter_nor_the_run_digest()
     {
         var withChecks = RunUntilBrokenAt(new(Small));
         var withoutChecks = RunUntilBrokenAt(new(Small, checkers: []));
@@ -36,7 +36,7 @@ public sealed class StateCheckTests
     }
 
     [Fact]
-    public void A_later_violation_of_a_promise_takes_precedence_over_a_broken_invariant()
+    public void A_later_durability_violation_is_reported_in_preference_to_a_broken_internal_invariant()
     {
         var world = WithBrokenInvariant();
         world.Checkers.Report(nameof(Durability), "A write is lost.");
@@ -46,7 +46,7 @@ public sealed class StateCheckTests
     }
 
     [Fact]
-    public void The_baseline_check_closes_all_sessions_and_connections()
+    public void The_final_leak_check_closes_all_sessions_and_connections()
     {
         var world = new World(Small with { ChecksBaseline = true });
         Assert.Null(world.Run().Violation);
@@ -55,7 +55,7 @@ public sealed class StateCheckTests
     }
 
     [Fact]
-    public void The_baseline_check_fails_if_no_member_is_left_to_check()
+    public void The_final_leak_check_fails_if_no_member_is_running()
     {
         var world = RunUntilBrokenAt(new(Small, checkers: []));
         var baseline = new Baseline(world);

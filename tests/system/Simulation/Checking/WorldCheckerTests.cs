@@ -58,7 +58,7 @@ public class WorldCheckerTests
     [Theory]
     [InlineData(1024, null)]
     [InlineData(1025, "1025 disk requests of member 1 are pending.")]
-    public void A_server_has_a_limited_number_of_outstanding_disk_requests(int requests, string? finding)
+    public void BoundedMemory_reports_more_than_1024_pending_disk_requests(int requests, string? finding)
     {
         var world = new World(Small() with { Settings = new() { SegmentBytes = 1 << 30 } }, checkers: []);
         var checker = new BoundedMemory(world);
@@ -98,7 +98,7 @@ public class WorldCheckerTests
     }
 
     [Fact]
-    public void An_unclogged_link_is_not_clear_until_its_delayed_frames_are_due()
+    public void A_link_is_not_considered_healthy_until_the_frames_delayed_by_a_fault_have_arrived()
     {
         var world = new World(Small(), checkers: []);
         var end = world.Now + TimeSpan.FromSeconds(1);
@@ -111,14 +111,14 @@ public class WorldCheckerTests
     }
 
     [Fact]
-    public void A_core_that_agrees_and_has_answered_its_clients_is_at_rest() => Assert.Null(RestFinding(Small(clients: 2), _ => { }));
+    public void The_quiescence_check_accepts_a_healthy_cluster() => Assert.Null(RestFinding(Small(clients: 2), _ => { }));
 
     [Fact]
-    public void The_core_can_be_at_rest_while_another_member_is_down() =>
+    public void The_quiescence_check_accepts_a_healthy_majority_while_another_member_is_down() =>
         Assert.Null(RestFinding(Small() with { Core = [new(1), new(2)], Others = OthersState.Down }, _ => { }));
 
     [Fact]
-    public void A_split_core_is_found() => Assert.Contains("member 1 waits for a leader", RestFinding(Small(), world =>
+    public void A_partition_fails_the_quiescence_check() => Assert.Contains("member 1 waits for a leader", RestFinding(Small(), world =>
     {
         for (var from = 0; from < 3; from++)
             for (var to = 0; to < 3; to++)
@@ -127,7 +127,7 @@ public class WorldCheckerTests
     }), StringComparison.Ordinal);
 
     [Fact]
-    public void A_member_of_the_core_that_is_down_is_found() =>
+    public void The_quiescence_check_reports_a_member_that_should_be_healthy_but_is_down() =>
         Assert.Contains("member 3 is down", RestFinding(Small(), world => world.Members[2].GiveUp()), StringComparison.Ordinal);
 
     [Fact]
@@ -156,7 +156,7 @@ public class WorldCheckerTests
     }
 
     [Fact]
-    public void A_client_without_answers_is_found() => Assert.Contains("client 1 waits", RestFinding(Small(clients: 1), world =>
+    public void The_quiescence_check_reports_a_stuck_client() => Assert.Contains("client 1 waits", RestFinding(Small(clients: 1), world =>
     {
         for (var member = 0; member < 3; member++)
             world.Network.Cut(world.Actors[0].Node, member);
@@ -164,7 +164,7 @@ public class WorldCheckerTests
 
     /// <summary>The cluster need not become quiescent while faults are still being injected.</summary>
     [Fact]
-    public void A_run_that_ends_in_the_storm_is_not_checked_for_rest()
+    public void The_quiescence_check_is_skipped_if_the_run_ends_during_fault_injection()
     {
         var world = new World(Small(), checkers: []);
         var checker = new Rest(world);

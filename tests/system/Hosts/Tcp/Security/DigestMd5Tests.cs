@@ -83,7 +83,7 @@ public class DigestMd5Tests
     [InlineData("qop=auth", "x=\"", "cannot be parsed")]
     [InlineData("qop=auth", "x=\"\\", "cannot be parsed")]
     [InlineData("charset=utf-8", "charset=\"utf-8\"x", "cannot be parsed")]
-    public void A_response_with_an_error_fails(string right, string wrong, string fault)
+    public void An_invalid_digest_response_fails_authentication_with_the_reason(string right, string wrong, string fault)
     {
         var answer = Answer("chris", "secret", change: text => text.Replace(right, wrong, StringComparison.Ordinal));
         Assert.Null(answer.Identity);
@@ -91,11 +91,11 @@ public class DigestMd5Tests
     }
 
     [Fact]
-    public void A_user_cannot_forge_a_line_of_the_log() =>
+    public void A_newline_in_a_user_name_cannot_forge_a_log_line() =>
         Assert.DoesNotContain('\n', Answer("eve\nforged", "x").Fault!);
 
     [Fact]
-    public void An_exchange_ends_with_its_first_failure_or_its_success()
+    public void An_exchange_rejects_further_tokens_after_it_has_failed_or_succeeded()
     {
         var begun = new DigestMd5Exchange(Passwords, "nonce");
         Assert.NotNull(begun.Evaluate("x"u8).Fault);

@@ -20,13 +20,13 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Fact]
-    public void A_JVM_security_option_without_a_value_is_rejected_too() => Assert.Throws<StartRefusedException>(
+    public void A_JVM_security_option_without_a_value_is_rejected() => Assert.Throws<StartRefusedException>(
         () => Read("", new Dictionary<string, string> { ["JVMFLAGS"] = "-Dzookeeper.DigestAuthenticationProvider.enabled -Xmx1g" }));
 
     [Theory]
     [InlineData("-Djava.security.manager -Djava.security.policy=/p"), InlineData("-Xmx1g '-Djava.security.manager'")]
     [InlineData("-Djava.security.manager=default")]
-    public void A_security_manager_is_refused(string options) => Assert.Contains(
+    public void Enabling_the_Java_security_manager_is_rejected(string options) => Assert.Contains(
         "the Java security policy would not apply",
         Assert.Throws<StartRefusedException>(() => Read("", new Dictionary<string, string> { ["JVMFLAGS"] = options })).Message);
 
@@ -38,7 +38,7 @@ public sealed class JvmOptionTests : IDisposable
 
     [Theory]
     [InlineData("hush"), InlineData("hush=="), InlineData("quorate.peerSecrethush"), InlineData("ssl.keyStore.passwordhush")]
-    public void An_unknown_key_without_a_value_is_not_quoted_because_it_may_be_a_secret(string line)
+    public void An_unknown_key_without_a_value_is_not_shown_in_the_log_because_it_may_be_a_secret(string line)
     {
         var log = string.Concat(Read(line, new Dictionary<string, string>()).Notes.Select(static note => note.Text));
         Assert.Contains("unknown key", log, StringComparison.Ordinal);
@@ -99,7 +99,7 @@ public sealed class JvmOptionTests : IDisposable
     [Theory]
     [InlineData(". FOLDER/more"), InlineData("[ -f more ] && source \"$ZOOCFGDIR/more\""), InlineData(". \"$(dirname \"$0\")\"/more")]
     [InlineData("JVMFLAGS=\"@FOLDER/more\""), InlineData("JVMFLAGS=-XX:VMOptionsFile=FOLDER/more")]
-    public void A_security_setting_is_found_in_an_included_file(string line)
+    public void A_security_setting_in_a_file_that_java_env_includes_is_rejected(string line)
     {
         var isPlain = _folder.Path.All(static letter => char.IsLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-');
         Assert.SkipWhen(line.Contains("FOLDER", StringComparison.Ordinal) && !isPlain, "needs a path that a shell reads without quotes");
@@ -111,7 +111,7 @@ public sealed class JvmOptionTests : IDisposable
 
     [Theory]
     [InlineData("Quorate__closed"), InlineData("quorate_closed")]
-    public void The_prefix_of_a_variable_may_have_any_case(string name) =>
+    public void The_QUORATE_prefix_of_an_environment_variable_is_case_insensitive(string name) =>
         Assert.True(Read("", new() { [name] = "true" }).Settings.ClosedRoot);
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Fact]
-    public void A_variable_that_closes_the_HTTP_port_is_refused_only_if_that_port_would_be_open()
+    public void ZOO_ADMINSERVER_ENABLED_false_is_rejected_only_if_zoo_cfg_opens_the_HTTP_port()
     {
         Read("", new() { ["ZOO_ADMINSERVER_ENABLED"] = "false" });
         Assert.Throws<StartRefusedException>(() => Read("admin.serverPort=8080", new() { ["ZOO_ADMINSERVER_ENABLED"] = "false" }));

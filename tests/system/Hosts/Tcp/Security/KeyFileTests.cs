@@ -134,7 +134,7 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
-    public void A_JKS_file_that_names_a_huge_length_is_reported_as_corrupt()
+    public void A_JKS_file_with_a_huge_length_field_is_reported_as_corrupt()
     {
         // The start of a version 2 JKS file with one X.509 certificate, alias "a". The huge certificate length is appended below.
         var head = Convert.FromHexString("feedfeed" + "00000002" + "00000001" + "00000002000161" + "0000000000000000" + "0005582e353039");
@@ -185,7 +185,7 @@ public sealed class KeyFileTests : IDisposable
     [Theory]
     [InlineData(null, "RSA PRIVATE KEY"), InlineData(null, "EC PRIVATE KEY"), InlineData(null, "ENCRYPTED PRIVATE KEY")]
     [InlineData(Password, "PRIVATE KEY"), InlineData(Password, "EC PRIVATE KEY")]
-    public void A_key_in_PKCS8_is_read_under_any_label(string? password, string label)
+    public void A_PKCS8_private_key_is_loaded_regardless_of_its_PEM_label(string? password, string label)
     {
         var own = _authority.Issue("CN=server");
         using var key = own.GetECDsaPrivateKey()!;
@@ -215,7 +215,7 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
-    public void A_malformed_date_is_blamed_on_its_certificate()
+    public void The_error_for_a_malformed_date_names_the_certificate()
     {
         var own = _authority.Issue("CN=server");
         var bytes = own.RawData;

@@ -170,7 +170,7 @@ public sealed class PeerSecretTests : IDisposable
     }
 
     [Fact]
-    public async Task A_caller_cannot_downgrade_the_connection_even_with_the_secret()
+    public async Task A_connecting_peer_cannot_skip_TLS_even_if_it_knows_the_secret()
     {
         var one = Listening();
         using var caller = await HandMadePeer.Connect(one.Port);
@@ -214,7 +214,7 @@ public sealed class PeerSecretTests : IDisposable
 
     [Theory]
     [InlineData(1990), InlineData(2090)]
-    public async Task Certificate_dates_are_ignored_and_both_proofs_cover_both_certificates(int year)
+    public async Task Certificate_dates_are_ignored_and_each_sides_proof_of_the_secret_covers_both_certificates(int year)
     {
         var one = Listening();
         var own = SelfSigned(year: year);
@@ -246,7 +246,7 @@ public sealed class PeerSecretTests : IDisposable
     }
 
     [Fact]
-    public async Task Any_changed_byte_of_the_hellos_or_the_proof_prevents_the_link()
+    public async Task Changing_any_byte_of_the_hello_records_or_of_the_proof_fails_the_handshake()
     {
         const int HellosLength = 2 * HandshakeRecord.Length;
         var one = Listening();
@@ -314,7 +314,7 @@ public sealed class PeerSecretTests : IDisposable
 
     [Theory]
     [InlineData("chain"), InlineData("extension"), InlineData("long name"), InlineData("other curve")]
-    public async Task Both_sides_screen_out_a_certificate_that_no_member_would_generate(string flaw)
+    public async Task Both_sides_reject_a_certificate_that_is_unlike_those_that_members_generate(string flaw)
     {
         const string Refusal = "its certificate is not one that a member with a peer secret generates";
         Assert.SkipUnless(ChainScreen.Install(), "requires OpenSSL 3");
@@ -340,7 +340,7 @@ public sealed class PeerSecretTests : IDisposable
     /// </summary>
     [Theory]
     [InlineData(0, "Connected to member 2"), InlineData(16_000, "the connection was closed during the handshake")]
-    public async Task The_size_limit_of_a_handshake_lasts_until_the_proof(int bytesAfterProof, string outcome)
+    public async Task The_handshake_size_limit_applies_until_the_peer_has_proved_the_secret(int bytesAfterProof, string outcome)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "expects OpenSSL's records");
         var one = Listening();

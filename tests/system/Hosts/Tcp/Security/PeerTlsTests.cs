@@ -163,7 +163,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public void Without_a_trust_store_no_server_starts()
+    public void Peer_TLS_without_a_trust_store_fails_at_startup()
     {
         var options = Options(_authority);
         var refusal = Assert.Throws<StartRefusedException>(() => new PeerTls(options.Tls! with { TrustStore = null }, true));
@@ -176,7 +176,7 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData("usage", "is not valid for this use")]
     [InlineData("trust store", "was not issued by a trusted CA")]
     [InlineData("both files", "switch CAs at the same time")]
-    public async Task Changed_files_that_members_would_refuse_are_reported_and_not_used_until_they_are_corrected(string wrong, string fault)
+    public async Task Reloaded_TLS_files_that_peers_would_reject_are_reported_and_not_used_until_corrected(string wrong, string fault)
     {
         using var others = new Certificates("CN=others");
         var options = Options(_authority);
@@ -242,7 +242,7 @@ public sealed class PeerTlsTests : IDisposable
     [Theory]
     [InlineData(0, 3)]
     [InlineData(3, 0)]
-    public async Task Without_portUnification_a_member_with_sslQuorum_accepts_no_generated_certificate(int ofOne, int ofTwo)
+    public async Task Without_portUnification_an_sslQuorum_member_rejects_a_member_that_has_only_the_secret(int ofOne, int ofTwo)
     {
         var (one, two) = (End(1, At(ofOne)), End(2, At(ofTwo)));
         Start(one, two);

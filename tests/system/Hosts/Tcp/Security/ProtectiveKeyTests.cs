@@ -156,7 +156,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [Theory]
     [InlineData(MemberTls + "ssl.quorum.ciphersuites=NONSENSE")]
     [InlineData(Tls + "ssl.protocol=TLSv1.2\nssl.ciphersuites=TLS_AES_256_GCM_SHA384")]
-    public void A_list_without_a_usable_cipher_suite_is_refused(string settings)
+    public void A_ciphersuites_setting_without_a_usable_suite_is_rejected(string settings)
     {
         var advice = OperatingSystem.IsWindows() ? "system policy determines" : "at least one suite";
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
@@ -193,7 +193,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("zookeeper.skipACL=no\nzookeeper.ssl.clientAuth=need\nzookeeper.maxClientCnxns=60\nzookeeper.audit.enable=true")]
     [InlineData("zookeeper.skipACL=yes\nskipACL=no\naudit.enable=true\nzookeeper.audit.enable=true\ntickTime=2000\u00a0")]
     [InlineData("skipACL=NO\nforceSync=YES\nkerberos.removeHostFromPrincipal=False")]
-    public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
+    public void A_security_or_quorum_key_with_a_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
 
     [Theory]
     [InlineData("quorate.closed\uff1dtrue"), InlineData("quorate.closed\u00a0true"), InlineData("quorate.closed\u00a0= true")]
@@ -205,7 +205,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     public void Harmless_placeholder_values_from_config_templates_are_accepted(string line) => Assert.NotNull(Config(line).Build());
 
     [Fact]
-    public void Fips_mode_is_refused_only_with_users_for_DIGEST_MD5()
+    public void Fips_mode_is_rejected_only_if_the_JAAS_file_defines_DIGEST_MD5_users()
     {
         var jaas = _folder.Write("jaas", "Server { DigestLoginModule required user_bob=\"secret\"; };");
         new ZooConfig().AddOption("fips-mode", "true").Build();
@@ -226,7 +226,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("ssl.keyStore.passwordPath="), InlineData("ssl.quorum.trustStore.passwordPath=")]
     [InlineData("ssl.clientAuth=need ssl.keyStore.pass="), InlineData("tickTime=5ssl.keyStore.password ")]
     [InlineData("dataLogDir=/logssl.keyStore.password="), InlineData("quorate.otlpEndpoint=htp://host?token=")]
-    public void A_refusal_does_not_show_a_misplaced_secret(string line) => Assert.DoesNotContain(
+    public void A_config_error_does_not_reveal_a_secret_given_under_the_wrong_key(string line) => Assert.DoesNotContain(
         "hunter", Assert.Throws<StartRefusedException>(() => Config($"{Three}{line}hunter1234567890123").Build()).Message);
 
     [Theory]
@@ -249,13 +249,13 @@ public sealed class ProtectiveKeyTests : IDisposable
     [Theory]
     [InlineData("super:password", "SHA1", true), InlineData("super:lK75jTNcA+U9vtVEw5vB51mj/w4=", "SHA256", true)]
     [InlineData("super:lK75jTNcA+U9vtVEw5vB51mj/w4=", "SHA1", false)]
-    public void The_log_warns_about_a_super_user_whom_no_password_matches(string identity, string algorithm, bool warns) => Assert.Equal(
+    public void A_superDigest_that_no_password_can_match_causes_a_warning(string identity, string algorithm, bool warns) => Assert.Equal(
         warns, Config($"DigestAuthenticationProvider.superDigest={identity}\nDigestAuthenticationProvider.digestAlg={algorithm}")
             .Build().Notes.Any(static note => note.Text.StartsWith("No password matches", StringComparison.Ordinal)));
 
     [Theory]
     [InlineData(Tls, ""), InlineData(Tls, "="), InlineData(MemberTls, "file:")]
-    public void Security_properties_of_Java_are_refused_if_they_restrict_TLS(string tls, string prefix)
+    public void A_Java_security_properties_file_is_rejected_if_it_restricts_TLS(string tls, string prefix)
     {
         var option = $"-Djava.security.properties={prefix}{PropertiesFile.Quote(_folder["security"])}";
         _folder.Write("security", "networkaddress.cache.ttl=5\n#jdk.tls.disabledAlgorithms=TLSv1.2\n");
@@ -270,7 +270,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("java.security.auth.login.config=/j\n", "jdk.sasl.disabledMechanisms=PLAIN, \\\n DIGEST-MD5", "login modules")]
     [InlineData("", "login.config.url.1=file:/j", "JAAS file"), InlineData(Tls, "ocsp.enable = true", "ssl.ocsp")]
     [InlineData(Tls, "ocsp.responderURL=http://ca", "would not apply")]
-    public void Security_properties_of_Java_are_refused_if_they_restrict_logins(string lines, string property, string advice)
+    public void A_Java_security_properties_file_is_rejected_if_it_restricts_logins(string lines, string property, string advice)
     {
         var config = Config($"{lines}-Djava.security.properties={PropertiesFile.Quote(_folder.Write("security", property))}");
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(config.Build).Message, StringComparison.Ordinal);
@@ -280,14 +280,14 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("", "would run standalone"), InlineData("{{ servers }}", "may contain only server lines")]
     [InlineData("bob:secret", "…=… is not allowed")]
     [InlineData(Three + "quorate.closed=false", "quorate.closed=false is not allowed")]
-    public void A_dynamic_file_has_server_lines_and_no_other_keys(string content, string words)
+    public void A_dynamic_config_file_is_rejected_if_it_has_no_server_lines_or_has_other_keys(string content, string words)
     {
         var config = Config($"dynamicConfigFile={PropertiesFile.Quote(_folder.Write("dynamic", content))}");
         Assert.Contains(words, Assert.Throws<StartRefusedException>(config.Build).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void The_search_for_a_typo_in_a_long_key_needs_little_memory() =>
+    public void Typo_detection_uses_bounded_memory_for_a_very_long_key() =>
         Assert.InRange(Allocated.By(() => Config($"sever.{new string('1', 20_000)}=x").Build()), 0, 200_000_000);
 
     [Fact]
@@ -312,7 +312,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Fact]
-    public void A_listed_port_that_differs_from_clientPort_is_not_blamed_on_the_server_line()
+    public void If_the_member_list_has_a_different_client_port_the_advice_is_to_change_clientPort()
     {
         var options = Config(Three + "clientPortAddress=127.0.0.1").Build();
         var advice = MemberListPorts.Disagreement(options, new(
@@ -325,11 +325,11 @@ public sealed class ProtectiveKeyTests : IDisposable
         Config(@"dataLogDir=/a\u001bb").Build().Settings.ConfLines, static line => line.EndsWith(@"a\u001bb", StringComparison.Ordinal));
 
     [Fact]
-    public void No_chmod_is_advised_for_a_device_such_as_dev_null() => Assert.DoesNotContain(
+    public void The_file_permission_warning_is_skipped_for_a_device_such_as_dev_null() => Assert.DoesNotContain(
         Config("quorate.digestFile=/dev/null").Build().Notes, static note => note.Text.Contains("chmod", StringComparison.Ordinal));
 
     [Fact]
-    public void A_known_key_with_a_harmless_value_is_not_called_unknown() => Assert.Contains(
+    public void A_known_key_with_a_harmless_value_is_logged_as_ignored_rather_than_unknown() => Assert.Contains(
         Config("ssl.revocationEnabled=false").Build().Notes,
         static note => note.Text.Contains("ssl.revocationEnabled is ignored", StringComparison.Ordinal));
 
@@ -339,11 +339,11 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("QUORATE_QUORUM_AUTH_SERVER_REQUIRE_SASL", "true")]
     [InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable\"=true"), InlineData("JVMFLAGS", "-Dzookeeper.'audit.enable'=true")]
     [InlineData("JVMFLAGS", "-D\\\"zookeeper.audit.enable\\\"=true"), InlineData("JVMFLAGS", "-\"Dzookeeper.audit.enable=true\"")]
-    public void Environment_variables_are_checked_too(string name, string value) =>
+    public void An_unsupported_safety_setting_in_an_environment_variable_is_rejected(string name, string value) =>
         Assert.Throws<StartRefusedException>(() => Config(Three).AddEnvironment(new Hashtable { [name] = value }).Build());
 
     [Fact]
-    public void Groups_and_weights_are_accepted_only_if_their_quorums_are_the_majorities() =>
+    public void Groups_and_weights_are_accepted_only_if_they_are_equivalent_to_majority_quorums() =>
         Gen.Select(Gen.Int[1, 5], Gen.Frequency((6, Gen.Const(1)), (1, Gen.Int[0, 3]))).Array[2, 5].Sample(
             voters =>
             {

@@ -57,7 +57,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public void A_problem_names_the_files_that_have_changed()
+    public void The_warning_for_a_failed_reload_names_the_files_that_changed()
     {
         using var own = _authority.Issue("CN=own");
         var keys = _folder.Write("own.pem", Certificates.Pem(own));
@@ -73,7 +73,7 @@ public sealed class ReloadTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task A_changed_file_is_noticed_without_a_request()
+    public async Task A_changed_key_store_is_reloaded_automatically()
     {
         using var first = _authority.Issue("CN=first");
         using var second = _authority.Issue("CN=second");
@@ -136,7 +136,7 @@ public sealed class ReloadTests : IDisposable
     [InlineData(New + "\n" + Old, New, true)]
     [InlineData(New, Old, false)]
     [InlineData(Old + "\n" + New, Other, false)]
-    public async Task While_the_secret_changes_members_accept_both(string ofOne, string ofTwo, bool areLinked)
+    public async Task During_secret_rotation_members_accept_both_the_old_and_the_new_secret(string ofOne, string ofTwo, bool areLinked)
     {
         using var one = new TestPeer(1, new() { Listen = TestPeer.Loopback(0), Secret = ofOne });
         using var two = new TestPeer(2, new() { Listen = TestPeer.Loopback(0), Secret = ofTwo });
@@ -151,7 +151,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_link_ends_when_its_secret_is_removed_and_not_before(int changed)
+    public async Task A_peer_connection_stays_open_until_its_secret_is_removed_from_the_secret_file(int changed)
     {
         using var one = new TestPeer(1, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("1", Old) });
         using var two = new TestPeer(2, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("2", Old) });
@@ -188,7 +188,7 @@ public sealed class ReloadTests : IDisposable
 
     [Theory]
     [InlineData("host", true), InlineData("authority", true), InlineData("host and usage", false)]
-    public async Task A_planned_key_store_change_permits_a_restart_for_a_new_host_or_CA_only(string changed, bool isExempt)
+    public async Task A_planned_restart_may_change_the_certificates_host_or_CA_but_not_break_its_usage(string changed, bool isExempt)
     {
         await using var port = new TlsPort();
         await port.Start();
@@ -224,7 +224,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("former next", false, true), InlineData("former next", true, true), InlineData("former", true, false)]
     [InlineData("clients", true, true), InlineData("clients", false, false)]
-    public void Whether_a_new_server_CA_needs_a_restart_depends_on_trust_store_and_expiry(string trusted, bool hasExpired, bool isUsed)
+    public void Reloading_to_a_new_server_CA_depends_on_the_trust_store_and_on_expiry(string trusted, bool hasExpired, bool isUsed)
     {
         using Certificates former = new("CN=former"), next = new("CN=next"), clients = new("CN=clients");
         former.IssuesUntil = DateTimeOffset.UtcNow.AddMinutes(hasExpired ? -1 : 60);
@@ -286,7 +286,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("other", true), InlineData("OTHER localhost", true), InlineData("other third", true)]
     [InlineData("other own", false), InlineData("other balancer", false), InlineData("localhost", false)]
-    public void A_certificate_of_another_member_is_reported_at_the_start_and_can_be_replaced(string hosts, bool isWrong)
+    public void A_certificate_for_another_members_host_is_reported_at_startup_and_can_be_replaced(string hosts, bool isWrong)
     {
         var key = _folder.Write("key", Certificates.Pem(_authority.Issue("CN=server", hosts.Split(' ')[0], [.. hosts.Split(' ')[1..]])));
         var certificates = TlsCertificates.Read(
@@ -358,7 +358,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public void A_trust_store_whose_last_authority_expires_is_reported()
+    public void A_trust_store_causes_a_warning_if_all_of_its_CAs_expire_soon()
     {
         var (key, trust) = (_folder.Write("key", Certificates.SelfSignedPem(days: 365)), Certificates.SelfSignedPem(days: 3, "CN=clients"));
         var certificates = TlsCertificates.Read(new() { KeyStore = key, TrustStore = _folder.Write("trust", trust) }, "ssl.");
@@ -381,7 +381,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData(1024, "", "ECDSA with P-256")]
     [InlineData(2048, "ssl.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "add the suite TLS_ECDHE_RSA_WITH")]
-    public async Task A_certificate_with_which_no_handshake_succeeds_is_not_used(int bits, string settings, string advice)
+    public async Task A_new_certificate_that_cannot_complete_a_handshake_is_not_loaded(int bits, string settings, string advice)
     {
         await using var port = new TlsPort();
         await port.Start(settings);
@@ -466,7 +466,7 @@ public sealed class ReloadTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task A_file_that_hangs_is_reported_and_read_only_once_and_does_not_hold_up_others()
+    public async Task A_hanging_file_read_is_reported_and_not_repeated_while_other_files_still_reload()
     {
         var (first, second, reads) = (_folder.Write("first", "old"), _folder.Write("second", "old"), 0);
         using var answers = new ManualResetEventSlim();
@@ -491,7 +491,7 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
-    public void A_secret_file_is_read_again_and_a_short_secret_is_refused()
+    public void Reloading_the_peer_secret_file_accepts_new_secrets_but_rejects_one_that_is_too_short()
     {
         var file = _folder.Write("secret", Old + "\n");
         var secrets = PeerSecrets.Read(file);
@@ -522,7 +522,7 @@ public sealed class ReloadTests : IDisposable
 
     [Theory]
     [InlineData(-1, true), InlineData(29, true), InlineData(31, false)]
-    public void A_renewed_CA_certificate_postpones_the_expiry_only_if_there_is_no_gap(int fromDay, bool isRenewed)
+    public void A_renewed_CA_extends_the_reported_expiry_only_if_the_validity_periods_overlap(int fromDay, bool isRenewed)
     {
         _authority.IssuesUntil = DateTimeOffset.UtcNow.AddYears(2);
         using var renewed = _authority.Renew(fromDay);
@@ -537,7 +537,7 @@ public sealed class ReloadTests : IDisposable
 
     [Theory]
     [InlineData(-400), InlineData(1)]
-    public void A_valid_certificate_is_not_blamed_for_the_dates_of_its_authority(int fromDay)
+    public void The_reload_error_points_to_the_trust_store_if_the_CA_is_expired_or_not_yet_valid(int fromDay)
     {
         var trust = _folder.Write("ca.pem", _authority.Authority.ExportCertificatePem());
         var key = _folder.Write("member.pem", Certificates.Pem(_authority.Issue("CN=own")));
@@ -551,7 +551,7 @@ public sealed class ReloadTests : IDisposable
     [Theory]
     [InlineData("true")]
     [InlineData("false")]
-    public void Watching_the_files_can_be_disabled_for_clients_and_members(string value)
+    public void Automatic_certificate_reloading_can_be_disabled_for_client_and_peer_TLS(string value)
     {
         _folder.Write("myid", "1");
         var config = _folder.Write("zoo.cfg", $"""

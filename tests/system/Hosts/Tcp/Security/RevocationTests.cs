@@ -74,7 +74,7 @@ public sealed class RevocationTests : IAsyncDisposable
     /// <summary>The CA serves a CRL without the revocation, then a CRL with it, then the first CRL again.</summary>
     [Theory]
     [InlineData(4, 1, 2), InlineData(0, 1, 2), InlineData(0, 1, 1), InlineData(-4, 9, 1), InlineData(10, 1, 1)]
-    public async Task A_revocation_counts_if_its_CRL_may_be_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
+    public async Task A_revocation_applies_unless_its_CRL_is_clearly_older_than_another(int firstMinutesAhead, int firstNumber, int number)
     {
         var (revoked, now, builder) = (Listed("CN=revoked"), DateTimeOffset.UtcNow, new CertificateRevocationListBuilder());
         var first = Build(firstNumber, now.AddMinutes(firstMinutesAhead));
@@ -131,7 +131,7 @@ public sealed class RevocationTests : IAsyncDisposable
     [InlineData("revoked, unknown, unknown", "has been revoked"), InlineData("revoked, expired", "has been revoked")]
     [InlineData("unknown, older", "has been revoked"), InlineData("revoked, good, unknown", "does not recognize it")]
     [InlineData("critical", "critical extension"), InlineData("itself", "not signed by the CA")]
-    public async Task The_worst_OCSP_entry_counts_until_a_valid_answer_replaces_it(string answers, string expected)
+    public async Task The_worst_status_in_an_OCSP_response_applies_until_a_valid_response_replaces_it(string answers, string expected)
     {
         var authority = _port.Authority.Authority;
         _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
@@ -225,7 +225,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_CRL_distribution_point_for_only_some_revocation_reasons_is_not_enough()
+    public async Task A_certificate_is_rejected_if_its_CRL_covers_only_some_revocation_reasons()
     {
         var name = new DistributionPointName(new GeneralNames(new GeneralName(GeneralName.UniformResourceIdentifier, _url)));
         var points = new CrlDistPoint([new DistributionPoint(name, new(ReasonFlags.Superseded), null)]);
@@ -400,7 +400,7 @@ public sealed class RevocationTests : IAsyncDisposable
     /// threads, where a blocking CRL download would stall other clients.
     /// </summary>
     [Fact]
-    public async Task A_CRL_download_does_not_block_other_clients_and_untrusted_certificates_trigger_none()
+    public async Task CRL_downloads_do_not_block_other_clients_and_are_not_started_for_untrusted_certificates()
     {
         var secure = ServerProcess.FreePort();
         await using var server = Command(secure);

@@ -32,7 +32,7 @@ public sealed class SaslAccountsTests : IDisposable
     }
 
     [Fact]
-    public void An_empty_password_is_refused() => Assert.Contains(
+    public void A_JAAS_user_with_an_empty_password_is_rejected() => Assert.Contains(
         "user_bob has an empty password",
         Assert.Throws<StartRefusedException>(() => Read("""Server { Digest required user_bob=""; };""")).Message, StringComparison.Ordinal);
 
@@ -49,23 +49,23 @@ public sealed class SaslAccountsTests : IDisposable
     }
 
     [Fact]
-    public void Escapes_in_a_password_mean_what_they_mean_in_Java() => Assert.Equal(
+    public void Escape_sequences_in_a_JAAS_password_are_decoded_as_in_Java() => Assert.Equal(
         "\a\b\f\n\r\t\vq", Read("""Server { Digest required user_bob="\a\b\f\n\r\t\v\q"; };""").Passwords["bob"]);
 
     [Theory]
     [InlineData("x${y"), InlineData("}${"), InlineData("${{a}}")]
-    public void A_password_without_a_variable_stays_as_it_is(string password) =>
+    public void A_JAAS_password_that_only_resembles_a_variable_reference_is_taken_literally(string password) =>
         Assert.Equal(password, Read($$"""Server { Digest required user_bob="{{password}}"; };""").Passwords["bob"]);
 
     [Fact]
-    public void Control_characters_between_words_are_space_as_in_Java() =>
+    public void Control_characters_between_JAAS_tokens_are_treated_as_whitespace_as_in_Java() =>
         Assert.Equal("pw", Read("Server { Digest required user_bob=pw\u0001; };\r\n\u001A\0").Passwords["bob"]);
 
     [Theory]
     [InlineData("// a remark\r")]
     [InlineData("/ a remark\n")]
     [InlineData("/ user_eve=\"gone\"\r\n")]
-    public void A_comment_begins_and_ends_where_it_does_in_Java(string comment)
+    public void JAAS_comments_are_parsed_as_in_Java(string comment)
     {
         var user = Assert.Single(Read("Server { Digest required " + comment + "user_bob = /pw; };").Passwords);
         Assert.Equal(("bob", "/pw"), (user.Key, user.Value));
@@ -92,7 +92,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("Server { x.Krb5LoginModule required keyTab=\"/does/not/exist\"; };", "default_keytab_name")]
     [InlineData("Server { com.ibm.x.Krb5LoginModule required useKeytab=\"file:///no/ibm.keys\"; };", "ibm.keys")]
     [InlineData("Server { x.Krb5LoginModule sufficient keyTab=\"/no/1.keys\"; x.Krb5LoginModule optional keyTab=\"/no/2\"; };", "1.keys")]
-    public void An_invalid_file_is_refused_without_showing_its_passwords(string text, string fault)
+    public void An_invalid_JAAS_file_is_rejected_without_revealing_its_passwords(string text, string fault)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Read(text));
         Assert.StartsWith(_folder["jaas"] + ": ", refusal.Message, StringComparison.Ordinal);
@@ -101,7 +101,7 @@ public sealed class SaslAccountsTests : IDisposable
     }
 
     [Fact]
-    public void A_misspelled_principal_does_not_admit_the_tickets_of_all_services()
+    public void A_Kerberos_login_module_with_a_misspelled_principal_option_is_rejected()
     {
         var keys = PropertiesFile.Quote(_folder.Write("keys", "\u0005\u0002"));
         var refusal = Assert.Throws<StartRefusedException>(
@@ -117,11 +117,11 @@ public sealed class SaslAccountsTests : IDisposable
     [Theory]
     [InlineData("java.security.auth.login.config", "file:/a%00b"), InlineData("java.security.auth.login.config", "/a\0b")]
     [InlineData("quorate.peerSecretFile", "/a\0b"), InlineData("ssl.keyStore.location", "/a\0b")]
-    public void A_path_with_a_NUL_character_is_rejected_with_its_key(string key, string path) => Assert.Contains(
+    public void A_path_with_a_NUL_character_is_rejected_and_the_error_names_the_setting(string key, string path) => Assert.Contains(
         key, Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption(key, path).Build()).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void A_missing_file_is_refused() =>
+    public void A_missing_JAAS_file_is_rejected() =>
         Assert.Contains("/does/not/exist cannot be read", Assert.Throws<StartRefusedException>(
             () => SaslAccounts.Read(new() { JaasFile = "/does/not/exist" })).Message, StringComparison.Ordinal);
 

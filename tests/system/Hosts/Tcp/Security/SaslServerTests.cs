@@ -41,7 +41,7 @@ public sealed class SaslServerTests : IDisposable
     [Theory]
     [InlineData("bob", "wrong")]
     [InlineData("eve", "pw")]
-    public async Task A_wrong_password_ends_the_connection_and_is_not_logged(string user, string password)
+    public async Task A_failed_login_closes_the_connection_and_is_logged_without_the_password(string user, string password)
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -71,7 +71,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task If_SASL_is_required_an_earlier_request_or_a_failed_login_closes_the_session()
+    public async Task If_SASL_is_required_a_request_before_login_or_a_failed_login_closes_the_session()
     {
         await using var server =
             await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
@@ -82,7 +82,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_huge_token_fails()
+    public async Task An_oversized_SASL_token_fails_authentication()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -91,7 +91,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Clients_beyond_the_limit_of_exchanges_wait_for_their_turn()
+    public async Task Logins_beyond_the_limit_on_concurrent_SASL_exchanges_are_queued_and_succeed()
     {
         await using var server = await Start(static options => options with { Limits = options.Limits with { SaslExchanges = 1 } });
         await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ =>
@@ -102,7 +102,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Clients_that_leave_during_the_exchange_disturb_no_others()
+    public async Task Clients_that_disconnect_during_a_SASL_exchange_do_not_block_later_logins()
     {
         await using var server = await Start(static options => options with { Limits = options.Limits with { ConnectionsPerAddress = 0 } });
         for (var i = 0; i < 100; i++)
@@ -117,7 +117,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Changed_users_apply_to_new_connections()
+    public async Task A_reloaded_JAAS_file_applies_to_new_connections_unless_it_is_invalid()
     {
         await using var server = await Start();
         _folder.Write("jaas", Users("user_bob=\"new\""));
@@ -133,7 +133,7 @@ public sealed class SaslServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_closed_ensemble_serves_a_user()
+    public async Task A_cluster_that_requires_authentication_serves_a_SASL_user()
     {
         var closed = new ZooConfig().AddOption("quorate.closed", "true").AddOption("java.security.auth.login.config", "jaas").Build();
         await using var server = await Start(options => options with { Settings = closed.Settings });

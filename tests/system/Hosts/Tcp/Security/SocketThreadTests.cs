@@ -98,7 +98,7 @@ public sealed class SocketThreadTests
     /// socket polling thread, so the blocking file reads must switch to another thread.
     /// </summary>
     [Fact]
-    public async Task The_status_of_a_member_reads_files_on_a_thread_of_its_own()
+    public async Task A_status_request_reads_watched_files_on_a_dedicated_thread()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
         await OwnProcess.Run(static async () =>

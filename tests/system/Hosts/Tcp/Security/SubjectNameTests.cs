@@ -20,7 +20,7 @@ public class SubjectNameTests
         @"2.5.4.12=#0c024472,2.5.4.5=#13023132,CN=\ \#lead trail\ ,L=Here,DC=example,DC=org")]
     [InlineData("MCQxFjAUBgNVBAoMDWE8Yj5jO2QiZVxmI2cxCjAIBgNVBAMMAXg=", @"CN=x,O=a\<b\>c\;d\""e\\f\#g")]
     [InlineData("MA0xCzAJBgNVBAMSAjEy", "CN=#12023132")]
-    public void A_name_has_the_format_of_Java(string encoded, string text) =>
+    public void A_certificate_subject_is_formatted_as_in_Java(string encoded, string text) =>
         Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromBase64String(encoded))));
 
     /// <summary>

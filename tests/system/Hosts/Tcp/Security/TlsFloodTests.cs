@@ -64,7 +64,7 @@ public sealed class TlsFloodTests : IDisposable
     }
 
     [Fact]
-    public async Task Stalled_handshakes_do_not_use_up_the_connections()
+    public async Task Stalled_handshakes_do_not_exhaust_the_connection_limit()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux has further loopback addresses");
         using var own = _certificates.Issue("CN=server");
@@ -122,7 +122,7 @@ public sealed class TlsFloodTests : IDisposable
     /// server computes an expensive signature for each handshake.
     /// </summary>
     [Fact]
-    public async Task An_address_that_abandons_one_handshake_after_another_is_refused()
+    public async Task An_address_that_repeatedly_abandons_TLS_handshakes_is_temporarily_rejected()
     {
         using var own = _certificates.Issue("CN=server");
         await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
@@ -162,7 +162,7 @@ public sealed class TlsFloodTests : IDisposable
 
     [Theory]
     [InlineData(30, true), InlineData(50, false)]
-    public async Task A_handshake_has_a_limited_size(int kibibytes, bool isServed)
+    public async Task A_TLS_handshake_larger_than_40_KiB_is_rejected(int kibibytes, bool isServed)
     {
         await using var port = new TlsPort();
         await port.Start();

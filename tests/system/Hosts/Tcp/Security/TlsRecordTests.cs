@@ -26,7 +26,7 @@ public sealed class TlsRecordTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public void The_last_frame_is_found_wherever_the_stream_is_cut() =>
+    public void FrameTracker_finds_the_start_of_the_last_frame_in_each_chunk_of_a_stream() =>
         Gen.Select(Gen.OneOf(Gen.Int[4, 12], Gen.Int[4, 600]).Array[1, 20], Gen.Int[1, 40]).Sample(static (lengths, pieceLength) =>
         {
             var frameStarts = lengths.Select((_, i) => lengths.Take(i).Sum()).ToArray();
@@ -70,7 +70,7 @@ public sealed class TlsRecordTests
     [InlineData(1, new[] { 100 })]
     [InlineData(2, new[] { 100, 100 })]
     [InlineData(100, new[] { 9900, 100 })]
-    public async Task All_frames_of_a_send_except_the_last_share_a_record(int frames, int[] expected) =>
+    public async Task Frames_sent_together_share_a_TLS_record_except_the_last_which_gets_its_own(int frames, int[] expected) =>
         Assert.Equal(expected, await RecordLengthsOf(Frames(Enumerable.Repeat(100, frames))));
 
     /// <summary>The reply must fit in one TLS record, because the kazoo client treats the first record as the whole reply.</summary>
@@ -79,7 +79,7 @@ public sealed class TlsRecordTests
     [InlineData("imok")]
     [InlineData("Environment:\nzookeeper.version=3.9.4\n")]
     [InlineData("\n\t/a\n\t/b\n")]
-    public async Task The_reply_to_a_four_letter_word_is_not_split(string reply) =>
+    public async Task The_reply_to_a_four_letter_word_is_sent_in_one_TLS_record(string reply) =>
         Assert.Single(await RecordLengthsOf(Encoding.UTF8.GetBytes(reply)));
 
     private static void NeedLinux() => Assert.SkipUnless(OperatingSystem.IsLinux(), "requires abstract Unix sockets");

@@ -55,7 +55,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public void A_wrong_password_a_file_without_key_and_a_missing_file_are_refused_by_name()
+    public void The_error_for_a_wrong_password_missing_key_or_missing_file_names_the_key_store()
     {
         using var server = _certificates.Issue("CN=server");
         File.WriteAllBytes(_folder["store.p12"], server.Export(X509ContentType.Pkcs12, "right"));
@@ -106,7 +106,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_silent_client_is_disconnected_after_a_while()
+    public async Task A_client_that_never_starts_the_TLS_handshake_is_disconnected_after_the_timeout()
     {
         using var listener = Listening();
         using var client = new TcpClient();

@@ -21,7 +21,7 @@ public sealed class TrustTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _port.DisposeAsync();
 
     [Fact]
-    public async Task An_intermediate_CA_is_trusted_without_its_root_and_its_siblings_are_not()
+    public async Task Trusting_an_intermediate_CA_does_not_trust_its_root_or_sibling_CAs()
     {
         using Certificates ours = new("CN=ours", _port.Authority), theirs = new("CN=theirs", _port.Authority);
         using var namesake = new Certificates("CN=ours");
@@ -40,7 +40,7 @@ public sealed class TrustTests : IAsyncDisposable
     [InlineData(SslProtocols.Tls12, 23)]
     [InlineData(SslProtocols.Tls13, 21)]
     [InlineData(SslProtocols.Tls13, 23)]
-    public async Task A_corrupt_record_closes_the_connection(SslProtocols protocol, int recordType)
+    public async Task A_corrupt_TLS_record_closes_the_connection(SslProtocols protocol, int recordType)
     {
         var cancel = TestContext.Current.CancellationToken;
         await _port.Start();
@@ -89,7 +89,7 @@ public sealed class TrustTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_connection_ends_when_its_authority_leaves_the_trust_store()
+    public async Task A_client_is_disconnected_when_its_CA_is_removed_from_the_trust_store()
     {
         using var former = new Certificates("CN=former");
         _port.Trust(former.Authority, _port.Authority.Authority);
@@ -102,7 +102,7 @@ public sealed class TrustTests : IAsyncDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task A_trust_store_that_refuses_the_last_client_is_reported_until_it_is_corrected_or_accepts_another(bool isMistake)
+    public async Task A_new_trust_store_that_rejects_the_latest_client_is_reported_until_fixed_or_a_client_connects(bool isMistake)
     {
         using var other = new Certificates("CN=other");
         await _port.Start();

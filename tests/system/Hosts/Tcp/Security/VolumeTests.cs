@@ -61,7 +61,7 @@ public sealed class VolumeTests : IDisposable
     /// cause a warning at every startup.
     /// </summary>
     [Fact]
-    public async Task The_myid_of_another_user_in_a_volume_is_left_as_it_is()
+    public async Task The_permissions_of_a_myid_owned_by_another_user_in_a_group_volume_are_not_changed()
     {
         await Shell("install -d -g 2000 -m 2770 volume; echo 1 > volume/myid; chown 1234 volume/myid; chmod 664 volume/myid");
         Assert.Null(PrivateFiles.Tighten(_folder["volume"], "dataDir"));
@@ -69,7 +69,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_error_for_ZooKeepers_directory_suggests_running_as_its_user_before_chown()
+    public async Task The_error_for_a_directory_owned_by_ZooKeeper_first_suggests_running_as_that_user()
     {
         var output = await Shell("install -d -o 1234 -m 755 data data/version-2; touch data/version-2/snapshot.0; "
             + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
@@ -116,7 +116,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_backup_onto_a_mounted_file_is_refused_with_that_reason()
+    public async Task A_backup_to_a_bind_mounted_file_fails_with_a_mount_point_error()
     {
         Assert.SkipUnless((await Script.Run(new("sh", ["-c", "unshare --mount true"]), Cancel)).Exit == 0, "needs a mount namespace");
         await (await RunningServer.Start(_folder["data"], Cancel)).DisposeAsync();
@@ -126,7 +126,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("data/"), InlineData("link")]
-    public async Task A_dataLogDir_may_be_the_dataDir_under_another_name(string name)
+    public async Task A_dataLogDir_that_resolves_to_the_dataDir_is_treated_as_the_same_directory(string name)
     {
         await Shell("ln -s data link");
         for (var start = 0; start < 2; start++)
@@ -137,7 +137,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_umask_takes_no_permissions_from_the_owner()
+    public async Task A_backup_is_readable_and_writable_by_its_owner_despite_a_restrictive_umask()
     {
         await (await RunningServer.Start(_folder["data"], Cancel)).DisposeAsync();
         await Shell($"umask 277; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' snapshot data --to backup");
@@ -187,7 +187,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_status_reports_a_volume_without_room_for_the_next_segment()
+    public async Task The_status_reports_a_volume_without_space_for_the_next_log_segment()
     {
         await Shell("mkdir volume");
         var mount = await Script.Run(new("mount", ["-t", "tmpfs", "-o", "size=580m,mode=700", "x", _folder["volume"]]), Cancel);
@@ -271,7 +271,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task Root_creates_no_folder_that_the_owner_of_the_data_could_not_use()
+    public async Task Running_as_root_refuses_to_create_a_dataLogDir_that_the_dataDir_owner_could_not_use()
     {
         await Shell("install -d -o 1234 data");
         await Shell((await Refusal("serve --dataDir data --dataLogDir new/below")).Split("First run: ")[1]);
@@ -289,7 +289,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task Root_does_not_write_through_a_hard_link_in_the_folder_of_a_user()
+    public async Task A_server_run_as_root_rejects_a_hard_link_in_another_users_data_directory()
     {
         await Shell("install -d -o 1234 -m 700 data; touch victim; ln victim data/superblock");
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder["data"], Cancel));
@@ -397,7 +397,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task An_import_follows_a_link_to_the_folder_of_ZooKeeper_only_if_no_other_user_has_planted_it()
+    public async Task Import_follows_a_symlink_to_ZooKeepers_data_unless_another_user_planted_it()
     {
         await Shell("mkdir private own planted; ln -s ../private own/version-2; ln -s ../private planted/version-2; "
             + "chown -h 1234 planted/version-2");

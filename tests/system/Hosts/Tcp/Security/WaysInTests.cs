@@ -109,7 +109,7 @@ public sealed class WaysInTests : IDisposable
     [Theory]
     [InlineData("127.0.0.1", "10.0.0.1", false), InlineData("10.0.0.2", "10.0.0.1", false), InlineData("10.0.0.1", "10.0.0.1", true)]
     [InlineData("::", "10.0.0.1", true), InlineData("10.0.0.1", "127.0.0.1", true), InlineData("0.0.0.0", "fd00::1", false)]
-    public void HTTP_serves_no_data_on_a_network_address_where_the_client_port_is_closed(string clients, string http, bool shows) =>
+    public void HTTP_serves_no_data_on_an_address_where_the_client_port_is_unreachable(string clients, string http, bool shows) =>
         Assert.Equal(shows, new HttpCaller(new(), IPAddress.Parse(clients), IPAddress.Parse(http)).Refusal() is null);
 
     /// <summary>

@@ -18,7 +18,7 @@ public sealed class WeakCertificateTests
     [InlineData(2048, 512, "SHA256", true)]
     [InlineData(768, 1024, "SHA256", true)]
     [InlineData(1024, 1024, "MD5", true)]
-    public void A_chain_that_can_be_forged_is_refused(int issuerBits, int clientBits, string hash, bool isRefused)
+    public void A_chain_with_a_short_RSA_key_or_an_MD5_signature_is_rejected(int issuerBits, int clientBits, string hash, bool isRefused)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems have their own rules for weak keys");
         using var folder = new TempFolder();
@@ -94,7 +94,7 @@ public sealed class WeakCertificateTests
 
     [Theory]
     [InlineData(0x40, false), InlineData(0x80, true), InlineData(0xC0, true)]
-    public async Task A_client_is_refused_if_its_Netscape_type_is_only_for_servers(byte type, bool isServed)
+    public async Task A_client_certificate_is_rejected_if_its_nsCertType_allows_only_server_use(byte type, bool isServed)
     {
         await using var port = new TlsPort();
         await port.Start();

@@ -10,7 +10,7 @@ public class DurabilityTests
     private readonly HistoryBuilder _builder = new();
 
     [Fact]
-    public void A_write_acknowledged_as_it_was_applied_passes()
+    public void The_checker_accepts_write_replies_that_match_the_log()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -19,7 +19,7 @@ public class DurabilityTests
     }
 
     [Fact]
-    public void An_acknowledged_write_without_an_entry_is_found()
+    public void The_checker_reports_an_acknowledged_write_that_is_not_in_the_log()
     {
         var a = _builder.AddClient(1);
         a.Return(a.Ask(Create("/x")), new(ErrorCode.Ok, new(_builder.Head.Value + 1)));
@@ -27,7 +27,7 @@ public class DurabilityTests
     }
 
     [Fact]
-    public void A_write_acknowledged_with_the_zxid_of_another_is_found()
+    public void The_checker_reports_a_write_acknowledged_with_another_writes_zxid()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         b.Write(Create("/y"));
@@ -36,7 +36,7 @@ public class DurabilityTests
     }
 
     [Fact]
-    public void A_write_with_changed_data_is_found()
+    public void The_checker_reports_a_write_whose_logged_data_differs_from_the_request()
     {
         var a = _builder.AddClient(1);
         var asked = a.Ask(Create("/x", "1"));
@@ -46,7 +46,7 @@ public class DurabilityTests
     }
 
     [Fact]
-    public void A_refused_write_acknowledged_as_successful_is_found()
+    public void The_checker_reports_a_rejected_write_that_was_acknowledged_as_successful()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -55,7 +55,7 @@ public class DurabilityTests
     }
 
     [Fact]
-    public void Members_that_apply_different_entries_at_one_index_are_found()
+    public void The_checker_reports_members_that_apply_different_entries_at_the_same_index()
     {
         var history = new CommittedHistory();
         Apply(history, member: 1, term: 1);
@@ -66,7 +66,7 @@ public class DurabilityTests
     }
 
     [Fact]
-    public void A_gap_in_the_applied_entries_is_found()
+    public void The_checker_reports_a_gap_in_the_applied_log_entries()
     {
         var history = new CommittedHistory();
         Apply(history, member: 1, term: 1, index: 2);

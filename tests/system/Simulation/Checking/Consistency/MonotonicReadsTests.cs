@@ -8,7 +8,7 @@ public class MonotonicReadsTests
     private readonly HistoryBuilder _builder = new();
 
     [Fact]
-    public void A_session_that_moves_to_an_up_to_date_member_passes()
+    public void The_checker_accepts_a_session_that_reconnects_to_an_up_to_date_member()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -18,7 +18,7 @@ public class MonotonicReadsTests
     }
 
     [Fact]
-    public void A_session_that_sees_older_state_at_its_new_member_is_found()
+    public void The_checker_reports_a_session_that_reads_older_state_after_reconnecting()
     {
         var a = _builder.AddClient(1);
         var before = _builder.Head;
@@ -28,7 +28,7 @@ public class MonotonicReadsTests
     }
 
     [Fact]
-    public void An_event_after_a_reply_that_shows_the_change_is_found()
+    public void The_checker_reports_a_watch_event_that_arrives_after_a_reply_reflecting_its_change()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         a.Read(Exists("/x", watch: true));
@@ -39,7 +39,7 @@ public class MonotonicReadsTests
     }
 
     [Fact]
-    public void A_reply_with_older_state_than_the_event_before_it_is_found()
+    public void The_checker_reports_a_reply_that_is_older_than_the_preceding_watch_event()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         a.Read(Exists("/x", watch: true));

@@ -20,7 +20,7 @@ public class SessionOrderTests
     }
 
     [Fact]
-    public void A_write_applied_again_on_the_next_attachment_is_found()
+    public void The_checker_reports_a_write_that_is_applied_a_second_time_after_a_reconnect()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -35,7 +35,7 @@ public class SessionOrderTests
     }
 
     [Fact]
-    public void A_last_write_that_is_applied_again_is_found_when_the_run_ends()
+    public void The_checker_reports_a_duplicate_of_a_sessions_last_write_at_the_end_of_the_run()
     {
         var a = _builder.AddClient(1);
         var lost = a.Ask(Create("/x"));
@@ -47,7 +47,7 @@ public class SessionOrderTests
     }
 
     [Fact]
-    public void Writes_in_the_wrong_order_are_found()
+    public void The_checker_reports_writes_of_one_session_that_are_applied_out_of_order()
     {
         var a = _builder.AddClient(1);
         var (first, second) = (a.Ask(Create("/x")), a.Ask(Create("/y")));
@@ -58,7 +58,7 @@ public class SessionOrderTests
     }
 
     [Fact]
-    public void A_write_that_takes_effect_without_its_predecessor_is_found()
+    public void The_checker_reports_a_write_that_is_applied_although_the_preceding_write_was_lost()
     {
         var a = _builder.AddClient(1);
         var (first, second) = (a.Ask(Create("/x")), a.Ask(Create("/y")));
@@ -71,7 +71,7 @@ public class SessionOrderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Only_a_connection_without_a_ConnectResponse_may_attach_after_its_successor(bool hasResponse)
+    public void An_old_connection_may_take_the_session_from_a_newer_one_only_if_it_never_got_a_ConnectResponse(bool hasResponse)
     {
         var a = _builder.AddClient(1);
         if (!hasResponse)
@@ -85,7 +85,7 @@ public class SessionOrderTests
     }
 
     [Fact]
-    public void A_write_that_no_client_sent_is_found()
+    public void The_checker_reports_a_logged_write_that_no_client_sent()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -95,7 +95,7 @@ public class SessionOrderTests
     }
 
     [Fact]
-    public void Equal_writes_on_several_connections_are_distinguished_by_their_replies()
+    public void The_checker_does_not_mistake_identical_writes_on_different_connections_for_duplicates()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));

@@ -26,7 +26,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void A_read_that_misses_a_completed_write_is_found()
+    public void The_checker_reports_a_read_that_misses_a_completed_write()
     {
         Done(1, Create("/isle", "0"), Ok());
         Done(1, Set("/isle", "1"), Version(1, 1));
@@ -35,7 +35,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void Two_reads_that_see_a_write_appear_and_disappear_are_found()
+    public void The_checker_reports_a_read_of_the_old_value_after_a_read_of_the_new_one()
     {
         Done(1, Create("/isle", "0"), Ok());
         var set = Ask(1, Set("/isle", "1"));
@@ -46,7 +46,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void Two_conditional_writes_that_both_succeed_are_found()
+    public void The_checker_reports_two_successful_writes_with_the_same_expected_version()
     {
         Done(1, Create("/isle", "0"), Ok());
         var (one, two) = (Ask(1, Set("/isle", "1", version: 0)), Ask(2, Set("/isle", "2", version: 0)));
@@ -56,7 +56,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void An_unknown_write_may_take_effect_late_or_never()
+    public void A_write_whose_reply_was_lost_may_take_effect_late_or_never()
     {
         Done(1, Create("/isle", "0"), Ok());
         var (shows, never) = (Ask(1, Set("/isle", "1", version: 0)), Ask(2, Set("/isle", "2", version: 0)));
@@ -68,7 +68,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void An_unknown_write_does_not_take_effect_before_its_call()
+    public void The_checker_reports_an_unanswered_write_that_is_visible_before_it_was_issued()
     {
         Done(1, Create("/isle", "0"), Ok());
         Done(3, Get("/isle"), Data("1", 1));
@@ -77,7 +77,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void A_write_that_was_never_sent_never_takes_effect()
+    public void The_checker_reports_a_read_that_sees_a_write_that_was_never_sent()
     {
         Done(1, Create("/isle", "0"), Ok());
         _history.Lose(default, _history.Call(default, 1, Set("/isle", "1")));
@@ -86,7 +86,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void Sequential_names_and_transactions_are_part_of_the_specification()
+    public void The_checker_reports_a_reused_sequential_name_in_a_history_with_multi_requests()
     {
         Done(1, new Request.Multi([Create("/isle"), Create("/isle/c-", flags: 2)]), new(ErrorCode.Ok, default)
         {
@@ -104,7 +104,7 @@ public class WingGongTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Plain_reads_count_only_after_a_sync(bool synced)
+    public void Without_linearizable_reads_a_stale_read_is_reported_only_after_a_sync(bool synced)
     {
         var checker = new WingGong();
         var history = new History(checker);
@@ -118,7 +118,7 @@ public class WingGongTests
     }
 
     [Fact]
-    public void Islands_crossed_by_an_operation_are_not_checked()
+    public void The_linearizability_check_skips_subtrees_if_one_multi_spans_several_of_them()
     {
         Done(1, new Request.Multi([Create("/isle1"), Create("/isle2")]), Ok());
         Done(1, Get("/isle1"), Data("9", 9));
@@ -136,7 +136,7 @@ public class WingGongTests
         });
 
     [Fact]
-    public void A_single_wrong_version_is_rarely_linearizable()
+    public void The_checker_usually_reports_a_random_history_with_one_wrong_znode_version()
     {
         var found = 0;
         for (ulong seed = 1; seed <= 50; seed++)

@@ -10,7 +10,7 @@ public class ZxidReplayTests
     private readonly HistoryBuilder _builder = new();
 
     [Fact]
-    public void Lagging_members_and_refused_writes_pass()
+    public void The_checker_accepts_rejected_writes_and_reads_from_a_lagging_member()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         var created = a.Write(Create("/x", "1"));
@@ -26,7 +26,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_read_with_the_data_of_another_zxid_is_found()
+    public void The_checker_reports_a_read_whose_data_does_not_match_its_zxid()
     {
         var a = _builder.AddClient(1);
         var created = a.Write(Create("/x", "1"));
@@ -36,7 +36,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_list_with_a_missing_child_is_found()
+    public void The_checker_reports_a_getChildren_reply_with_a_missing_child()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -46,7 +46,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_write_answered_differently_from_the_model_is_found()
+    public void The_checker_reports_a_write_reply_that_differs_from_the_model()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
@@ -75,7 +75,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_zxid_without_an_entry_is_found()
+    public void The_checker_reports_a_reply_whose_zxid_is_not_in_the_log()
     {
         var a = _builder.AddClient(1);
         a.Read(Get("/"), bend: answer => answer with { Zxid = new(_builder.Head.Value + 1) });
@@ -83,7 +83,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_sync_that_returns_older_state_than_was_seen_before_its_call_is_found()
+    public void The_checker_reports_a_sync_that_misses_a_previously_completed_write()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         var before = _builder.Head;
@@ -93,7 +93,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_sync_called_before_a_write_returned_may_miss_it()
+    public void The_checker_accepts_a_sync_that_misses_a_concurrent_write()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         var before = _builder.Head;
@@ -106,7 +106,7 @@ public class ZxidReplayTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_stale_read_is_found_if_reads_are_linearizable(bool linearizable)
+    public void The_checker_reports_a_stale_read_only_if_linearizable_reads_are_enabled(bool linearizable)
     {
         var stage = new HistoryBuilder(linearizable);
         var (a, b) = (stage.AddClient(1), stage.AddClient(2));
@@ -117,7 +117,7 @@ public class ZxidReplayTests
     }
 
     [Fact]
-    public void A_write_with_a_zxid_that_was_seen_before_its_call_is_found()
+    public void The_checker_reports_a_write_whose_zxid_was_observed_before_the_write_was_issued()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         var early = a.Ask(Create("/x"));

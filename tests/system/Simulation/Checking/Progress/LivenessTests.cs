@@ -18,10 +18,10 @@ public class LivenessTests
     /// nothing.
     /// </summary>
     [Fact]
-    public void A_leader_with_followers_that_commits_nothing_is_found() => Assert.Equal("LeaderProgress", Finding([], static _ => { }));
+    public void A_leader_with_followers_but_no_commits_is_a_violation() => Assert.Equal("LeaderProgress", Finding([], static _ => { }));
 
     [Fact]
-    public void A_leader_whose_whole_log_is_committed_may_be_idle() => Assert.Null(
+    public void The_checker_accepts_an_idle_leader_whose_whole_log_is_committed() => Assert.Null(
         Finding([], static world => world.Liveness.Committed(world.Leader!.Id, world.Leader.Server!.LogEnd, world.Leader.Term, 0)));
 
     [Fact]
@@ -30,7 +30,7 @@ public class LivenessTests
 
     [Theory]
     [InlineData(0, "NormalLoad"), InlineData(100, null)]
-    public void Load_that_no_client_causes_is_found(int requests, string? finding) => Assert.Equal(finding, Finding(null, world =>
+    public void Load_without_client_requests_is_a_violation(int requests, string? finding) => Assert.Equal(finding, Finding(null, world =>
     {
         for (var i = 0; i < 1000; i++)
             world.Liveness.CountLoad();
@@ -39,7 +39,7 @@ public class LivenessTests
     }));
 
     [Fact]
-    public void A_leader_pause_suspends_LedTime_without_resetting_it()
+    public void The_total_time_with_a_working_leader_excludes_leader_pauses_and_is_not_reset_by_them()
     {
         var world = Run("members 1\nat 3s pause 1 for 2s", until: 3 * Second);
         var before = world.QuorumHealth.LedTime;
@@ -49,7 +49,7 @@ public class LivenessTests
     }
 
     [Fact]
-    public void An_isolated_member_is_not_settled_and_the_leader_is_settled_from_the_partition_on()
+    public void After_a_partition_progress_is_expected_of_the_leader_but_not_of_the_isolated_member()
     {
         var world = Run("members 3\nat 3s cut follower | others for 5s", until: 4 * Second);
         var cut = TrueTime.Start + 3 * Second;
@@ -72,7 +72,7 @@ public class LivenessTests
 
     [Theory]
     [InlineData(5, 10, false), InlineData(6, 10, true), InlineData(100, 100_000, false), InlineData(1000, 100_000, true)]
-    public void A_campaign_fails_if_far_more_runs_are_excused_than_recorded(uint excused, uint runs, bool fails) =>
+    public void A_seed_campaign_fails_if_unusually_many_runs_are_exempt_from_liveness(uint excused, uint runs, bool fails) =>
         Assert.Equal(fails, new ExcuseReason("", RecordedShare: 0.0005).IsTooFrequent(excused, runs));
 
     private static World Run(string scenario, TimeSpan until, IReadOnlyList<Checker>? checkers = null)

@@ -26,7 +26,7 @@ public class GuardedWritesTests
     private GuardedWrites Checker => _builder.HistoryCheckers.Guarded;
 
     [Fact]
-    public void Writes_of_successive_holders_pass()
+    public void The_checker_accepts_guarded_writes_from_successive_lock_holders()
     {
         var first = AcquireLock(_a, "/q/a");
         _a.Write(Guarded(first));
@@ -39,7 +39,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void A_late_guarded_write_has_no_effect_and_is_counted()
+    public void A_guarded_write_after_the_lock_was_released_is_counted_as_rejected()
     {
         var first = AcquireLock(_a, "/q/a");
         _a.Write(Delete("/q/a"));
@@ -51,7 +51,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void A_guarded_write_that_fails_for_another_reason_is_not_counted_as_refused()
+    public void A_write_that_fails_while_its_lock_is_held_is_not_counted_as_rejected_by_the_guard()
     {
         var first = AcquireLock(_a, "/q/a");
         _a.Write(new Request.Multi([new Request.Check(first.Znode, -1), Set("/none", ""), new Request.SetData("/done", first.Data)]));
@@ -60,7 +60,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void The_last_write_may_release_the_lock()
+    public void The_checker_accepts_a_guarded_multi_that_also_releases_the_lock()
     {
         var first = AcquireLock(_a, "/q/a");
         _a.Write(new Request.Multi([new Request.Check(first.Znode, -1), new Request.SetData("/done", first.Data), Delete(first.Znode)]));
@@ -69,7 +69,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void An_unguarded_write_after_the_deletion_of_the_znode_is_found()
+    public void The_checker_reports_a_write_that_succeeds_after_its_lock_znode_was_deleted()
     {
         var first = AcquireLock(_a, "/q/a");
         _a.Write(Delete("/q/a"));
@@ -78,7 +78,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void An_unguarded_write_of_any_client_after_the_end_of_the_session_is_found()
+    public void The_checker_reports_another_clients_write_with_the_token_of_an_expired_lock()
     {
         var first = AcquireLock(_a, "/q/a", flags: 1);
         _a.Write(Guarded(first));
@@ -89,7 +89,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void An_older_token_after_a_newer_one_is_found_for_an_exclusive_lock()
+    public void The_checker_reports_out_of_order_fencing_tokens_for_an_exclusive_lock()
     {
         var (first, second) = (AcquireLock(_a, "/q/a"), AcquireLock(_b, "/q/b"));
         _a.Write(Guarded(first));
@@ -101,7 +101,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void A_shared_lock_requires_the_guard_but_not_token_order()
+    public void Writes_under_a_shared_lock_need_a_live_lock_znode_but_may_have_out_of_order_tokens()
     {
         var (first, second) = (AcquireLock(_a, "/q/a"), AcquireLock(_b, "/q/b"));
         _b.Write(Guarded(second, "/dones"));
@@ -113,7 +113,7 @@ public class GuardedWritesTests
     }
 
     [Fact]
-    public void Writes_of_other_clients_are_ignored()
+    public void The_checker_ignores_writes_without_a_fencing_token_or_to_unmonitored_znodes()
     {
         _a.Write(Set("/done", "something"));
         _a.Write(Set("/q", "1 /q/none"));

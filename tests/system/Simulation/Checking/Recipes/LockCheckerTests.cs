@@ -10,7 +10,7 @@ public class LockCheckerTests
     private TrueTime _now = TrueTime.Start;
 
     [Fact]
-    public void Successive_holders_pass()
+    public void The_checker_accepts_lock_holders_that_do_not_overlap()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         var first = Leader("a", 1, until: 5);
@@ -24,7 +24,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_holder_past_its_fence_does_not_conflict_with_the_next_holder()
+    public void A_lock_holder_whose_lease_has_expired_does_not_conflict_with_the_next_holder()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         checker.Acquired(Leader("a", 1, until: 5));
@@ -35,7 +35,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void Two_simultaneous_holders_are_found_when_the_second_begins()
+    public void The_checker_reports_overlapping_lock_holders_as_soon_as_the_second_acquires_the_lock()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         checker.Acquired(Leader("a", 1, until: 5));
@@ -58,7 +58,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void With_clocks_beyond_the_drift_bound_overlaps_are_counted_and_not_reported()
+    public void Overlapping_lock_holders_are_counted_but_not_reported_if_clocks_exceed_the_drift_bound()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: false);
         checker.Acquired(Leader("a", 1, until: 5));
@@ -69,7 +69,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_lock_acquired_after_the_fence_is_found()
+    public void The_checker_reports_a_lock_acquired_with_an_already_expired_lease()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: false);
         At(6);
@@ -78,7 +78,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void Holders_out_of_the_order_of_the_queue_are_found()
+    public void The_checker_reports_a_lock_that_is_granted_out_of_queue_order()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         var later = Leader("b", 2, until: 5);
@@ -89,7 +89,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void Readers_share_and_a_writer_does_not()
+    public void The_checker_accepts_concurrent_read_locks_but_reports_a_concurrent_write_lock()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         checker.Acquired(Held("a", 1, LockSharing.Shared));
@@ -100,7 +100,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void More_holders_than_permits_are_found()
+    public void The_checker_reports_a_semaphore_with_more_holders_than_permits()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         checker.Acquired(Held("a", 1, LockSharing.Counted));
@@ -111,7 +111,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void Two_queues_are_independent()
+    public void The_checker_accepts_simultaneous_holders_of_different_locks()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         checker.Acquired(Leader("a", 1, until: 5));
@@ -120,7 +120,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_holder_whose_znode_was_deleted_may_act_for_a_while()
+    public void The_checker_accepts_an_overlap_if_the_first_holders_lock_znode_was_forcibly_deleted()
     {
         var checker = new LockExclusion(() => _now, isWithinBound: true);
         var first = Leader("a", 1, until: 5);
@@ -161,7 +161,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_holder_past_its_fence_is_not_reported_for_keeping_a_revoked_lock()
+    public void A_holder_whose_lease_has_expired_is_not_reported_for_keeping_a_revoked_lock()
     {
         var checker = new LockRevocation();
         var held = Leader("a", 1, until: 5);
@@ -172,7 +172,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_waiter_watches_its_own_znode_and_as_many_others_as_there_are_permits()
+    public void The_herd_effect_checker_reports_a_waiter_with_more_watches_than_permits_plus_one()
     {
         var checker = new HerdEffect();
         checker.Watched("a", watches: 2, permits: 1);
@@ -195,7 +195,7 @@ public class LockCheckerTests
     }
 
     [Fact]
-    public void A_resource_that_accepts_an_older_token_is_found()
+    public void The_checker_reports_a_resource_that_accepts_an_outdated_fencing_token()
     {
         var checker = new TokenOrder();
         checker.Acted(new("ledger", "b", new(2), MayAct: true, Accepted: true, "", _now));

@@ -18,7 +18,7 @@ public class RegistrationConsistencyTests
     private RegistrationConsistency Checker => _builder.HistoryCheckers.Registry;
 
     [Fact]
-    public void An_instance_that_stays_registered_until_the_end_passes()
+    public void The_checker_accepts_a_service_instance_that_stays_registered()
     {
         AddRegistrant(_registrant);
         _registrant.Write(Create(Path, flags: Ephemeral));
@@ -27,7 +27,7 @@ public class RegistrationConsistencyTests
     }
 
     [Fact]
-    public void An_instance_that_has_not_seen_the_deletion_may_say_that_it_is_registered()
+    public void An_instance_may_consider_itself_registered_until_it_sees_its_znode_deleted()
     {
         _registrant.Write(Create(Path, flags: Ephemeral));
         var seen = _builder.Head;
@@ -44,7 +44,7 @@ public class RegistrationConsistencyTests
     }
 
     [Fact]
-    public void An_instance_that_relies_on_a_deleted_znode_is_found()
+    public void The_checker_reports_an_instance_that_considers_itself_registered_after_seeing_its_znode_deleted()
     {
         _registrant.Write(Create(Path, flags: Ephemeral));
         _builder.AddClient(2).Write(Delete(Path));
@@ -53,7 +53,7 @@ public class RegistrationConsistencyTests
     }
 
     [Fact]
-    public void An_instance_that_relies_on_the_znode_of_another_session_is_found()
+    public void The_checker_reports_an_instance_that_mistakes_another_sessions_znode_for_its_registration()
     {
         var before = _builder.AddClient(2);
         before.Write(Create(Path, flags: Ephemeral));
@@ -62,7 +62,7 @@ public class RegistrationConsistencyTests
     }
 
     [Fact]
-    public void A_live_instance_that_is_not_registered_at_the_end_is_found()
+    public void The_checker_reports_an_instance_that_never_registers_again_after_session_expiry()
     {
         var session = _registrant.Session;
         Checker.AddRegistrant(Path, () => session);
@@ -76,7 +76,7 @@ public class RegistrationConsistencyTests
     }
 
     [Fact]
-    public void An_instance_registered_at_the_end_by_another_session_is_found()
+    public void The_checker_reports_a_registration_still_owned_by_another_session_at_the_end_of_the_run()
     {
         AddRegistrant(_registrant);
         var other = _builder.AddClient(2);

@@ -10,7 +10,7 @@ public class SessionExpiryTests
     private readonly HistoryBuilder _builder = new();
 
     [Fact]
-    public void Ephemerals_that_exist_as_long_as_their_session_pass()
+    public void The_checker_accepts_an_ephemeral_that_exists_until_its_session_expires()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         a.Write(Create("/e", flags: 1));
@@ -22,7 +22,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void An_ephemeral_that_outlives_its_session_is_found()
+    public void The_checker_reports_an_ephemeral_that_outlives_its_session()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         a.Write(Create("/e", flags: 1));
@@ -33,7 +33,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void An_ephemeral_that_is_missing_while_its_session_is_open_is_found()
+    public void The_checker_reports_an_ephemeral_that_is_missing_while_its_session_is_open()
     {
         var (a, b) = (_builder.AddClient(1), _builder.AddClient(2));
         a.Write(Create("/e", flags: 1));
@@ -42,7 +42,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void An_ephemeral_of_an_unknown_session_is_found()
+    public void The_checker_reports_an_ephemeral_owned_by_an_unknown_session()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/e"));
@@ -51,7 +51,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_session_closed_before_its_owners_fence_is_found()
+    public void The_checker_reports_a_session_that_expires_before_its_timeout_has_elapsed()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/e", flags: 1));
@@ -61,7 +61,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_session_counts_as_dead_after_a_silent_timeout_until_it_is_closed()
+    public void AnyIsDead_is_true_while_a_session_has_timed_out_but_is_not_yet_closed()
     {
         var a = _builder.AddClient(1);
         _builder.HistoryCheckers.Expiry.Touched(a.Session);
@@ -74,7 +74,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_ping_confirmed_after_the_close_is_found()
+    public void The_checker_reports_a_successful_ping_reply_after_the_session_has_expired()
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds - 100);
@@ -87,7 +87,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_plain_read_does_not_extend_the_fence()
+    public void The_checker_accepts_expiry_soon_after_a_plain_read_because_reads_do_not_extend_the_lease()
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds - 100);
@@ -98,7 +98,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_shorter_timeout_moves_the_fence_when_the_client_learns_of_it()
+    public void The_checker_accepts_earlier_expiry_once_the_client_has_learned_of_a_shorter_timeout()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/e", flags: 1));
@@ -111,7 +111,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_session_closed_by_a_shorter_timeout_that_the_client_does_not_know_is_found()
+    public void The_checker_reports_expiry_under_a_shorter_timeout_that_the_client_never_learned_of()
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/e", flags: 1));
@@ -124,7 +124,7 @@ public class SessionExpiryTests
     [Theory]
     [InlineData(-1, false)]
     [InlineData(0, true)]
-    public void Expiry_of_a_throttled_session_is_a_violation_once_its_touch_is_due(int milliseconds, bool isFound)
+    public void The_checker_reports_expiry_of_a_throttled_session_that_its_server_had_time_to_renew(int milliseconds, bool isFound)
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
@@ -162,7 +162,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void A_silent_session_that_is_never_closed_is_found()
+    public void The_checker_reports_a_silent_session_that_never_expires()
     {
         _builder.AddClient(1);
         _builder.Pass((3 * HistoryBuilder.TimeoutMilliseconds) + 2000);
@@ -171,7 +171,7 @@ public class SessionExpiryTests
     }
 
     [Fact]
-    public void Leaders_that_change_every_eight_tenths_of_a_timeout_must_close_a_silent_session()
+    public void The_checker_reports_a_silent_session_that_is_kept_alive_by_frequent_leader_changes()
     {
         _builder.AddClient(1);
         LeadersFor(HistoryBuilder.TimeoutMilliseconds * 8 / 10, times: 5);
@@ -191,7 +191,7 @@ public class SessionExpiryTests
 
     [Theory]
     [InlineData(5, false), InlineData(7, true)]
-    public void A_pause_stops_the_clock_of_a_silent_session_and_does_not_reset_it(int seconds, bool isFound)
+    public void Time_without_a_leader_pauses_but_does_not_reset_the_expiry_deadline(int seconds, bool isFound)
     {
         _builder.AddClient(1);
         for (var second = 0; second < seconds; second++)
@@ -204,7 +204,7 @@ public class SessionExpiryTests
 
     [Theory]
     [InlineData(true, false), InlineData(false, true)]
-    public void Reports_keep_a_silent_session_open_only_after_a_disturbance(bool mayBeLate, bool isFound)
+    public void Late_activity_reports_may_delay_a_silent_sessions_expiry_only_after_a_fault(bool mayBeLate, bool isFound)
     {
         var a = _builder.AddClient(1);
         for (var reports = 0; reports < 5; reports++)

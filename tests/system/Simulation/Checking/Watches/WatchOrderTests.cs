@@ -14,7 +14,7 @@ public class WatchOrderTests
     private string? Finding => _builder.Finding<WatchOrder>();
 
     [Fact]
-    public void One_event_for_each_watch_before_the_next_reply_passes()
+    public void The_checker_accepts_one_event_per_triggered_watch_delivered_before_the_next_reply()
     {
         _a.Read(Exists("/x", watch: true));
         _a.Read(Children("/", watch: true));
@@ -30,7 +30,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_lagging_member_sends_an_event_only_with_the_state_that_shows_it()
+    public void The_checker_lets_a_lagging_member_delay_a_watch_event_until_it_has_applied_the_change()
     {
         _a.Read(Exists("/x", watch: true));
         var before = _builder.Head;
@@ -43,7 +43,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_reply_that_shows_a_change_before_its_event_is_found()
+    public void The_checker_reports_a_read_that_shows_a_change_before_its_watch_event_arrives()
     {
         _a.Read(Exists("/x", watch: true));
         _b.Write(Create("/x"));
@@ -52,7 +52,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_duplicate_event_is_found()
+    public void The_checker_reports_a_duplicate_watch_event()
     {
         _a.Read(Exists("/x", watch: true));
         _b.Write(Create("/x"));
@@ -62,7 +62,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void An_event_of_the_second_change_instead_of_the_first_is_found()
+    public void The_checker_reports_a_watch_that_fires_for_the_second_change_instead_of_the_first()
     {
         _a.Read(Exists("/x", watch: true));
         _b.Write(Create("/x"));
@@ -72,7 +72,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void An_event_for_the_watch_of_a_refused_read_is_found()
+    public void The_checker_reports_an_event_for_a_watch_requested_by_a_failed_getData()
     {
         _a.Read(Get("/x", watch: true));
         _b.Write(Create("/x"));
@@ -81,7 +81,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void Events_of_a_transaction_in_the_wrong_order_are_found()
+    public void The_checker_reports_watch_events_of_a_multi_that_arrive_out_of_order()
     {
         _a.Read(Exists("/x", watch: true));
         _a.Read(Exists("/y", watch: true));
@@ -91,7 +91,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void Ephemerals_of_a_closed_session_may_be_reported_in_any_order()
+    public void Delete_events_for_an_expired_sessions_ephemerals_may_arrive_in_any_order()
     {
         _b.Write(Create("/x", flags: 1));
         _b.Write(Create("/y", flags: 1));
@@ -105,7 +105,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void Persistent_and_recursive_watches_continue()
+    public void The_checker_requires_persistent_and_recursive_watches_to_fire_for_every_change()
     {
         _a.Read(new Request.AddWatch("/x", Recursive: false));
         _a.Read(new Request.AddWatch("/", Recursive: true));
@@ -124,7 +124,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_replay_of_all_watches_with_the_missed_events_passes()
+    public void The_checker_accepts_a_setWatches_that_restores_all_watches_and_delivers_missed_events()
     {
         Arm(out var seen);
         _b.Write(Create("/x"));
@@ -150,7 +150,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_replay_of_a_watch_that_was_not_set_is_found()
+    public void The_checker_reports_a_setWatches_that_includes_a_watch_that_was_never_set()
     {
         Arm(out var seen);
         _a.Reconnect();
@@ -159,7 +159,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_missed_change_without_a_catch_up_event_is_found()
+    public void The_checker_reports_a_setWatches_that_sends_no_event_for_a_missed_change()
     {
         Arm(out var seen);
         _b.Write(Create("/x"));
@@ -169,7 +169,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_catch_up_event_for_a_change_that_was_seen_is_found()
+    public void The_checker_reports_a_setWatches_that_sends_an_event_for_an_already_seen_change()
     {
         Arm(out var seen);
         _a.Reconnect();
@@ -179,7 +179,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_catch_up_event_ends_the_other_one_shot_watches_of_its_path_in_the_client()
+    public void An_event_sent_by_setWatches_clears_both_the_exists_and_the_data_watch_on_its_path()
     {
         ArmBothOnOnePath(out var seen);
         _a.Reconnect();
@@ -188,7 +188,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_watch_set_again_after_a_catch_up_event_must_be_replayed()
+    public void The_checker_reports_a_setWatches_that_omits_a_watch_that_was_set_again_after_firing()
     {
         ArmBothOnOnePath(out var seen);
         _a.Read(Get("/x", watch: true));
@@ -199,7 +199,7 @@ public class WatchOrderTests
     }
 
     [Fact]
-    public void A_connection_that_breaks_between_the_events_of_a_transaction_loses_none()
+    public void The_checker_accepts_watch_events_of_one_multi_that_are_split_by_a_reconnect()
     {
         Arm(out var seen);
         _b.Write(new Request.Multi([Create("/x"), Set("/d", "1")]));
