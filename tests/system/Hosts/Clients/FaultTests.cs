@@ -3,7 +3,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Faults around the client: transports and callbacks that throw exceptions, invalid replies, and callers that block.</summary>
+/// <summary>
+/// Tests that the client survives transports and callbacks that throw exceptions, invalid replies, and callers that block.
+/// </summary>
 public class FaultTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
@@ -159,7 +161,7 @@ public class FaultTests
         await Assert.ThrowsAsync<ArgumentNullException>(() => QuorateSession.ConnectAsync((string)null!, Cancel).AsTask());
     }
 
-    /// <summary>Retries until a server replies.</summary>
+    /// <summary>Retries the given request after each connection loss, until a server replies.</summary>
     private static async Task Persist(Func<ValueTask> request)
     {
         while (true)

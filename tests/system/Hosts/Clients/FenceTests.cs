@@ -3,7 +3,8 @@ using Quorate.Hosts.Memory;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// The events that end leadership and those that do not, with an in-memory ensemble whose members are isolated, paused and killed.
+/// Tests which failures make a client lose its leadership or lock, and which do not. The tests isolate and kill the members of an in-memory
+/// cluster.
 /// </summary>
 public sealed class FenceTests
 {

@@ -4,7 +4,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Fencing tokens in other programs: as JSON, as text, and as a key.</summary>
+/// <summary>Tests that a fencing token can be passed to other programs as a JSON number, as text, or as a dictionary key.</summary>
 public sealed class FencingTokenTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -24,7 +24,8 @@ public sealed class FencingTokenTests
         var byToken = new[] { token }.ToDictionary(static key => key, static _ => "a job");
         Assert.Equal($$"""{"{{text}}":"a job"}""", JsonSerializer.Serialize(byToken));
         Assert.Equal(byToken, JsonSerializer.Deserialize(JsonSerializer.Serialize(byToken), byToken.GetType()));
-        // A double cannot distinguish the token from its neighbors, so the documentation advises against it.
+        // Tokens exceed 2^53, so a double cannot represent them exactly. That is why the documentation advises against storing them as
+        // doubles.
         Assert.True(token > 1L << 53);
     }
 }

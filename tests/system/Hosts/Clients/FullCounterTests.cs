@@ -2,7 +2,7 @@ using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Recipes on paths whose sequence counter reaches int.MaxValue, with Quorate and with the real ZooKeeper.</summary>
+/// <summary>Tests recipes on paths whose sequence counter reaches int.MaxValue, against both Quorate and the real ZooKeeper.</summary>
 [Slow]
 public sealed class FullCounterTests
 {
@@ -43,7 +43,10 @@ public sealed class FullCounterTests
         return snapshot.Bytes();
     }
 
-    /// <summary>The creates overlap, so ZooKeeper gives some of them negative numbers.</summary>
+    /// <summary>
+    /// Checks that concurrent waiters get the lock one at a time, with increasing fencing tokens. Their creates overlap while the sequence
+    /// counter overflows, so ZooKeeper gives some of the lock znodes negative sequence numbers.
+    /// </summary>
     private static async Task LockIsHeldInOrder(QuorateSession client)
     {
         var waiting = Enumerable.Range(0, Several).Select(_ => client.Lock("/lock").AcquireAsync(null, Cancel).AsTask()).ToList();

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Recipes;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>How leases and pending waits end, and which exceptions callers get, with an in-memory cluster.</summary>
+/// <summary>Tests how leases and pending waits end, and which exceptions callers get, against an in-memory cluster.</summary>
 public class LeaseTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
@@ -45,7 +45,8 @@ public class LeaseTests
         await first.DisposeAsync();
         foreach (var next in waiting)
             await (await next.WaitAsync(TestTimeout, Cancel)).DisposeAsync();
-        Assert.InRange(transport.BytesReceived, 1, Waiters * 1500);   // listing all waiters once takes 18,000 bytes
+        // One listing of all waiters takes 18,000 bytes, so this bound fails if each waiter lists them separately.
+        Assert.InRange(transport.BytesReceived, 1, Waiters * 1500);
     }
 
     [Fact]
@@ -136,7 +137,8 @@ public class LeaseTests
     {
         using var ensemble = MemoryEnsemble.Start();
         var time = new SuspendableTime();
-        // The client may be reconnecting at the end, and no timeout passes on this clock.
+        // The client may be reconnecting when it is disposed. The test clock does not advance by itself, so a nonzero CloseTimeout would
+        // never elapse.
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, time) with { CloseTimeout = TimeSpan.Zero }, Cancel);
         await using var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         time.Sleep(TimeSpan.FromHours(1));
@@ -154,7 +156,8 @@ public class LeaseTests
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, time), Cancel);
         Assert.True(time.Next > second);
         var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
-        Assert.True(held.MayAct);   // takes the client's lock, and so waits until the timer is set
+        // Reading MayAct takes the client's internal lock, so it waits until the client has set the timer that is checked next.
+        Assert.True(held.MayAct);
         Assert.True(time.Next <= second);
         await held.DisposeAsync();
         time.Pass(second);

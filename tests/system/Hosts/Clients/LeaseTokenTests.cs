@@ -4,7 +4,7 @@ using Quorate.Tests.Clients;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Lease cancellation tokens, and the threads that run their callbacks.</summary>
+/// <summary>Tests the cancellation tokens of leases, and which threads run their callbacks.</summary>
 public sealed class LeaseTokenTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);

@@ -3,7 +3,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Data that exceeds the servers' jute.maxbuffer, sent by a client that does not know this limit.</summary>
+/// <summary>Tests how the client fails when a request exceeds the servers' jute.maxbuffer.</summary>
 public sealed class LongDataTests : IDisposable
 {
     private const int FrameBytes = 4096;
@@ -74,7 +74,7 @@ public sealed class LongDataTests : IDisposable
         Assert.Contains("jute.maxbuffer", refusal.Message, StringComparison.Ordinal);
         Assert.InRange(losses, 1, 3);
         await client.SyncAsync(Cancel);
-        await Task.Delay(300, Cancel);   // nothing continues in the background
+        await Task.Delay(300, Cancel);   // a background retry would lose the connection again during this delay
         Assert.InRange(losses, 1, 3);
         Assert.Equal(SessionState.Connected, client.State);
     }

@@ -2,7 +2,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Reading, watching and changing the members of the ensemble with the .NET client.</summary>
+/// <summary>Tests reading, watching and changing the cluster membership with the .NET client.</summary>
 public class MembershipTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Recipes;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// The .NET client with a server that is suspended, killed and restarted, or disconnected: the same tests for Quorate and the real
+/// Tests the .NET client while its server is suspended, restarted or unreachable. The same tests run against Quorate and the real
 /// ZooKeeper.
 /// </summary>
 public abstract class OutageTests : IAsyncLifetime
@@ -58,7 +58,10 @@ public abstract class OutageTests : IAsyncLifetime
         await master.Transaction().Create("/done").CommitAsync(Cancel);
     }
 
-    /// <summary>The wiped server restarts its zxids, so it disconnects clients that have seen higher zxids.</summary>
+    /// <summary>
+    /// The wiped server counts zxids from the beginning again, so it disconnects the client, which has seen a higher zxid. The client must
+    /// give up its session instead of reconnecting forever.
+    /// </summary>
     [Fact]
     public async Task When_the_server_has_lost_its_data_the_session_ends_and_another_follows()
     {
@@ -90,7 +93,7 @@ public abstract class OutageTests : IAsyncLifetime
         _server.Signal(Signals.Stop);
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel).AsTask();
         var read = client.ExistsAsync("/maybe", Cancel).AsTask();
-        // The client rejects a third request only after it has sent the first two.
+        // Make sure that the write and the read are in flight: the client rejects a third request only after it has sent those two.
         await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/more", Cancel));
         await _server.Kill();
         var unknown = await Record.ExceptionAsync(() => write);

@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Successive sessions, with an in-memory ensemble.</summary>
+/// <summary>Tests <c>QuorateConnection</c>, which replaces each expired session with a new one, against an in-memory cluster.</summary>
 public class QuorateConnectionTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -3,7 +3,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>The .NET client over TCP: the same tests for Quorate and the real ZooKeeper.</summary>
+/// <summary>Tests the .NET client over TCP. The same tests run against Quorate and the real ZooKeeper.</summary>
 public abstract class QuorateSessionTests : TwoServers
 {
     private protected QuorateSessionTests(IServerFixture fixture)

@@ -3,7 +3,7 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Elections and locks over TCP: the same tests for Quorate and the real ZooKeeper.</summary>
+/// <summary>Tests elections and locks over TCP. The same tests run against Quorate and the real ZooKeeper.</summary>
 public abstract class RecipeTests : TwoServers
 {
     private readonly bool _pongsConfirm;
@@ -159,7 +159,7 @@ public abstract class RecipeTests : TwoServers
         var second = await gate.AcquireReadLockAsync(cancellationToken: Cancel);
         var writer = gate.AcquireWriteLockAsync(cancellationToken: Cancel);
         await Until(async () => (await client.GetChildrenAsync("/table", Cancel)).Names.Count == 3);
-        var third = gate.AcquireReadLockAsync(cancellationToken: Cancel);   // behind the writer
+        var third = gate.AcquireReadLockAsync(cancellationToken: Cancel);   // must wait, because it is queued after the writer
         await first.DisposeAsync();
         Assert.False(writer.IsCompleted);
         await second.DisposeAsync();
@@ -261,7 +261,7 @@ public sealed class RecipesAtZooKeeper(ZooKeeperFixture fixture)
 
 internal static class Firing
 {
-    /// <summary>Completes when a token is canceled.</summary>
+    /// <summary>Completes when the given token is canceled.</summary>
     public static async Task WhenFired(this CancellationToken token)
     {
         var fired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,7 +2,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>The .NET client with an in-memory ensemble whose members fail.</summary>
+/// <summary>Tests how the .NET client behaves when members of an in-memory cluster fail.</summary>
 public class ReconnectTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -52,7 +52,7 @@ public class ReconnectTests
             member.Pause();
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel);
         var read = client.ExistsAsync("/maybe", Cancel);
-        // The client rejects a third request only after it has sent the first two.
+        // Make sure that the write and the read are in flight: the client rejects a third request only after it has sent those two.
         await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/more", Cancel));
         foreach (var member in ensemble.Members)
             member.Kill();

@@ -5,7 +5,8 @@ using Quorate.Tests.Clients;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// A server that the test controls: it opens sessions and replies as specified, or throws exceptions where a transport must not.
+/// A transport that acts as a scripted server. It accepts every session and sends the replies that the test specifies. It can also throw
+/// exceptions, which a correct transport never does.
 /// </summary>
 internal sealed class ScriptedServer : ClientTransport
 {
@@ -15,10 +16,10 @@ internal sealed class ScriptedServer : ClientTransport
 
     internal override TimeProvider Time => TimeProvider.System;
 
-    /// <summary>Returns the complete frame that answers a request, without its length prefix, or null for no reply.</summary>
+    /// <summary>Maps the xid and opcode of a request to its reply frame, without the length prefix, or to null for no reply.</summary>
     public Func<int, OpCode, byte[]?> Answer { get; set; } = static (xid, _) => Reply(xid).ToArray();
 
-    /// <summary>Returns whether a call of the client, identified by its name, throws an exception.</summary>
+    /// <summary>Decides whether the transport method with the given name (Connect, Send or Close) throws an exception.</summary>
     public Func<string, bool> Throws { get; set; } = static _ => false;
 
     /// <summary>The number of connections so far.</summary>
@@ -60,7 +61,9 @@ internal sealed class ScriptedServer : ClientTransport
 
         public void Close() => server.ThrowIfAsked(nameof(Close));
 
-        /// <summary>Keeps the order of the replies, although work items may overtake each other.</summary>
+        /// <summary>
+        /// Delivers the oldest queued reply, so that replies stay in order even if thread pool work items run out of order.
+        /// </summary>
         private void DeliverOldest()
         {
             lock (_gate)

@@ -12,11 +12,14 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Session files, witnesses and restarted processes, with real processes and a real server.</summary>
+/// <summary>
+/// Tests that a witness or a restarted application closes the sessions of dead processes, and no others. The tests use real processes and a
+/// real server.
+/// </summary>
 /// <remarks>
-/// The test opens each session itself, and its session file names a sleep process as the owner. The sessions are disconnected immediately,
-/// and their timeout outlasts the test. To show that a witness has left a session alone, a test first waits for it to close a later
-/// session.
+/// A test opens each session itself, and writes a session file that names a <c>sleep</c> process as the owner. The session is disconnected
+/// immediately, but its timeout outlasts the test, so it cannot expire. To show that the witness has left a session open, a test first
+/// waits until the witness has closed a session whose file was written later.
 /// </remarks>
 [Slow]
 [SupportedOSPlatform("linux")]
@@ -100,7 +103,10 @@ public sealed class SessionWitnessTests : IAsyncLifetime
             await AssertClosed(file);
     }
 
-    /// <summary>Under QEMU, a process reads a false start time for itself: the time when its emulation began, or 0.</summary>
+    /// <summary>
+    /// Under QEMU, a process reads a wrong start time for itself: the time when its emulation began, or 0. Its session file then disagrees
+    /// with /proc, but the witness must not conclude that the process is dead.
+    /// </summary>
     [Fact]
     public async Task A_false_start_time_from_an_emulator_is_not_mistaken_for_pid_reuse()
     {
@@ -197,7 +203,8 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         var written = Stopwatch.GetTimestamp();
         delayed.WriteTo(_folder.Path);
         await AssertClosed(delayed);
-        Assert.True(Stopwatch.GetElapsedTime(written) >= delayed.LockDelay * 0.9);   // timers use a coarser clock
+        // allow 10 %, because timers are coarser than Stopwatch
+        Assert.True(Stopwatch.GetElapsedTime(written) >= delayed.LockDelay * 0.9);
         await AssertUntouched(resumed);
     }
 
@@ -270,14 +277,18 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         await using (var watch = await _observer.WatchAsync($"/{predecessor.Session}", cancellationToken: cancel))
         {
             await host.Services.GetRequiredService<QuorateConnection>().GetSessionAsync(cancel);
-            if (await IsOpen(predecessor))   // on a busy machine, the application may not wait for the old session to close
+            // On a busy machine, the application can get its new session before the predecessor's is closed, so wait for that close.
+            if (await IsOpen(predecessor))
                 await watch.FirstAsync(cancel);
         }
         Assert.Equal((false, true), (await IsOpen(predecessor), await IsOpen(sibling)));
         await host.StopAsync(cancel);
     }
 
-    /// <summary>In a new PID namespace, the inherited /proc shows a different process under the same pid.</summary>
+    /// <summary>
+    /// Hides a live process from the witness in two ways: by mounting over its /proc entry, and by a new PID namespace, in which the
+    /// inherited /proc shows a different process under the same pid.
+    /// </summary>
     [Theory(Timeout = 300_000)]
     [InlineData("--mount", "mount -t tmpfs hidden /proc/$!")]
     [InlineData("--pid", "true")]
@@ -339,7 +350,9 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         return _clients[^1];
     }
 
-    /// <summary>Opens a session with an ephemeral znode, and returns a file for it that is not written yet.</summary>
+    /// <summary>
+    /// Opens a session, creates an ephemeral znode in it and disconnects it. Returns its session file without writing the file to disk.
+    /// </summary>
     private async Task<SessionFile> Open(ProcessIdentity owner)
     {
         var cable = new BreakableTransport(new TcpTransport());
@@ -366,7 +379,8 @@ public sealed class SessionWitnessTests : IAsyncLifetime
 
     private async Task AssertUntouched(params SessionFile[] files)
     {
-        // Close two sessions, because the first may be found in the same directory scan as the files under test.
+        // Make sure that the witness has examined the given files, by waiting until it closes newer sessions. One is not enough, because
+        // its file may be found in the same directory scan as the given files.
         await AssertClosed(await Hold(Dead()));
         await AssertClosed(await Hold(Dead()));
         foreach (var file in files)

@@ -4,8 +4,8 @@ using Quorate.Tests.EndToEnd.Foreign;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// Locks and elections that the .NET client shares with Curator or kazoo. Each side waits for the other in turn, with Quorate and with
-/// ZooKeeper.
+/// Tests that the .NET client can share a lock or election with Curator or kazoo: each side waits while the other holds it. The same tests
+/// run against Quorate and ZooKeeper.
 /// </summary>
 public abstract class SharedQueueTests : TwoServers
 {
@@ -52,7 +52,7 @@ public abstract class SharedQueueTests : TwoServers
         var path = "/queue-" + Guid.NewGuid().ToString("N");
         var script = Script.RunToVerdict(command(Server, path), Cancel);
 
-        // The other program holds the lock, and our client waits.
+        // The kazoo or Curator script holds the lock, so the .NET client must wait.
         await Until(async () => await client.ExistsAsync(path + "-held-1", Cancel) is not null, script);
         var waiting = Take(client, path, kind, layout);
         await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == 2, script);
@@ -61,7 +61,7 @@ public abstract class SharedQueueTests : TwoServers
         var ours = await waiting;
         Assert.True(ours.MayAct);
 
-        // Our client holds the lock. The other program waits for it, and another client of ours waits for the program.
+        // Now the .NET client holds the lock, so the script must wait. If isFollowed is set, another .NET waiter queues after the script.
         await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == 2, script);
         var next = isFollowed ? Take(client, path, kind, layout) : null;
         await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == (isFollowed ? 3 : 2), script);
@@ -87,7 +87,7 @@ public abstract class SharedQueueTests : TwoServers
         };
     }
 
-    /// <summary>Waits until a condition is true or the script has failed.</summary>
+    /// <summary>Polls until the given condition is true. Rethrows the script's exception if the script fails first.</summary>
     private static async Task Until(Func<Task<bool>> holds, Task script)
     {
         while (!await holds())

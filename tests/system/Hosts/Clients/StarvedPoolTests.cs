@@ -3,7 +3,9 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Lease holders in a process whose thread pool is completely starved.</summary>
+/// <summary>
+/// Tests that leases are still renewed, and still end at their fence, while the process's thread pool is completely starved.
+/// </summary>
 [Slow]
 public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
@@ -47,7 +49,8 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
             hanging.ResignAfter(TimeSpan.FromMilliseconds(1));
             Until(() => hanging.CancellationToken.IsCancellationRequested && hanging.EndReason == LeaseEndReason.Released, "resignation");
 
-            // Wait for two deadline extensions: the first may come from the handshake, but the second needs a pong on the new connection.
+            // Break the connections, then wait until the lease deadlines have been extended twice. The first extension may come from the
+            // reconnect handshake, but the second proves that pings work on the new connection.
             plain.Break();
             secure.Break();
             for (var move = 0; move < 2; move++)
@@ -68,7 +71,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
     private static ValueTask<QuorateSession> Connect(string server, TcpTransport transport) => QuorateSession.ConnectAsync(
         new QuorateOptions { ConnectionString = server, Transport = transport, SessionTimeout = SessionTimeout }, Cancel);
 
-    /// <summary>Leads with work that never ends.</summary>
+    /// <summary>Wins the election at the given path, and runs a leader callback that never completes.</summary>
     private static Task<Leadership> Lead(QuorateSession client, string path)
     {
         var leads = new TaskCompletionSource<Leadership>(TaskCreationOptions.RunContinuationsAsynchronously);

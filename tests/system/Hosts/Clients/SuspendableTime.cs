@@ -1,8 +1,6 @@
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>
-/// The clock and timers of a computer that the test can suspend. During a suspension the clock continues, but the timers do not.
-/// </summary>
+/// <summary>A manual clock that can simulate a machine suspend, during which timestamps advance but timers do not count down.</summary>
 internal sealed class SuspendableTime : TimeProvider
 {
     private readonly Lock _gate = new();
@@ -35,7 +33,7 @@ internal sealed class SuspendableTime : TimeProvider
         return timer;
     }
 
-    /// <summary>Suspends the computer for a time.</summary>
+    /// <summary>Simulates a suspend of the given duration: advances the clock, but not the timers.</summary>
     public void Sleep(TimeSpan time)
     {
         lock (_gate)

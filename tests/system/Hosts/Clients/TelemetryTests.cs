@@ -4,7 +4,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>The metrics of all clients in the process.</summary>
+/// <summary>Tests the client metrics, which are shared by all clients in the process.</summary>
 public class TelemetryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -2,7 +2,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Timeouts of locks, semaphores and elections: zero, infinite, and shorter than a round trip to the server.</summary>
+/// <summary>
+/// Tests acquiring locks, semaphores and leadership with timeouts that are zero, infinite, or shorter than a round trip to the server.
+/// </summary>
 public sealed class TimeoutTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
@@ -10,7 +12,8 @@ public sealed class TimeoutTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     /// <summary>
-    /// All locks that can be acquired with a timeout, each with its own path. The result is null if another client holds the lock.
+    /// Maps each kind of lock to a function that tries to acquire it within a timeout, and returns null if another client holds it. Each
+    /// kind uses its own path.
     /// </summary>
     private static Dictionary<string, Func<QuorateSession, TimeSpan, ValueTask<Lease?>>> Kinds => new()
     {
@@ -27,7 +30,8 @@ public sealed class TimeoutTests
     public async Task A_free_lock_is_acquired_with_any_timeout_and_a_held_one_is_not(string name)
     {
         using var ensemble = MemoryEnsemble.Start();
-        // The lock is free only once a release is confirmed, which a busy machine can delay.
+        // Use a long close timeout, so that disposing a lease waits until the server confirms the release, even on a busy machine. Until
+        // then the lock is not free.
         await using var client = await Connect(ensemble, closeTimeout: TestTimeout);
         await using var other = await Connect(ensemble, closeTimeout: TestTimeout);
         var acquire = Kinds[name];
@@ -42,9 +46,10 @@ public sealed class TimeoutTests
             else
                 foreach (var brief in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromMilliseconds(50)])
                     Assert.Null(await acquire(other, brief));
-            await other.ExistsAsync("/", Cancel);   // replies are ordered, so this waits until the client's lock znode is deleted
+            // Replies arrive in request order, so this read waits until the other client's abandoned lock znode has been deleted.
+            await other.ExistsAsync("/", Cancel);
         }
-        // A client that timed out has left the queue, so the next one gets the lock.
+        // The attempts that timed out must have left no znode in the lock's queue, so this one succeeds immediately.
         await using var last = await acquire(other, TimeSpan.Zero);
         Assert.NotNull(last);
     }

@@ -4,7 +4,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>The transports on their own, without a client: how connections are closed.</summary>
+/// <summary>Tests how the TCP and in-memory transports close connections. The transports are used directly, without a client.</summary>
 public class TransportTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
@@ -21,11 +21,12 @@ public class TransportTests
         using var server = await listener.AcceptSocketAsync(Cancel);
         await owner.Opened.Task.WaitAsync(TestTimeout, Cancel);
         link.Send(new byte[32 << 20]);   // more than the buffers of both sockets hold
-        link.Send(new byte[32 << 20]);   // Windows accepts a first send of any size
+        link.Send(new byte[32 << 20]);   // needed on Windows, which buffers the first send whatever its size
         link.Close();
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         timeout.CancelAfter(TestTimeout);
-        // An empty send transmits nothing, and fails after a reset. A poll for errors would see the reset only on Unix.
+        // Detect the TCP reset with empty sends, which transmit nothing but fail once the connection is reset. Polling the socket for
+        // errors would detect the reset only on Unix.
         await Assert.ThrowsAsync<SocketException>(async () =>
         {
             while (server.Send(ReadOnlySpan<byte>.Empty) == 0)

@@ -2,7 +2,9 @@ using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>Tests over TCP that run with Quorate and with the real ZooKeeper, each in its own chroot.</summary>
+/// <summary>
+/// The base class for client tests that run over TCP against both Quorate and the real ZooKeeper. Each test gets its own chroot.
+/// </summary>
 public abstract class TwoServers : IAsyncLifetime
 {
     private readonly IServerFixture _fixture;
@@ -19,7 +21,7 @@ public abstract class TwoServers : IAsyncLifetime
     {
         ConnectionString = Server + _root,
         CreateChroot = true,
-        // These tests do not depend on timeouts, so slow machines get enough time.
+        // These tests do not exercise timeouts, so use generous ones that a slow machine will not hit.
         SessionTimeout = TimeSpan.FromSeconds(40),
         ConnectTimeout = TimeSpan.FromSeconds(60),
         CloseTimeout = TimeSpan.FromSeconds(60),

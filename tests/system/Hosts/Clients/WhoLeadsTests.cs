@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Clients;
 
-/// <summary>The query and the watch that tell who leads an election.</summary>
+/// <summary>Tests <c>GetLeaderAsync</c> and <c>WatchLeaderAsync</c>, which report the current leader of an election.</summary>
 public sealed class WhoLeadsTests : IDisposable
 {
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(members: 3);

@@ -6,7 +6,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The command quorate, as a separate process.</summary>
+/// <summary>Tests the <c>quorate</c> command by running it as a separate process.</summary>
 public sealed class CommandTests : IDisposable
 {
     private const int Interrupt = 2, Terminate = 15;
@@ -64,7 +64,9 @@ public sealed class CommandTests : IDisposable
         Assert.Equal((1, "", error), (code, output, errors.TrimEnd()));
     }
 
-    /// <summary>At least one server finds the default console port in use, by the other server or by another program.</summary>
+    /// <summary>
+    /// Only one process can bind the default console port, so at least one of the two servers must fall back to another port.
+    /// </summary>
     [Fact]
     public async Task Servers_without_a_configuration_file_each_open_a_web_console_on_loopback()
     {
@@ -223,7 +225,7 @@ public sealed class CommandTests : IDisposable
         Assert.Contains("--log-level loud is not allowed: expected debug, info, warning or error.", errors, StringComparison.Ordinal);
     }
 
-    /// <summary>Reads the message that a server prints after its start.</summary>
+    /// <summary>Reads the startup banner of the given server, up to the first empty line.</summary>
     private static async Task<List<string>> Greeting(Process server)
     {
         var lines = new List<string>();
@@ -253,8 +255,8 @@ public sealed class CommandTests : IDisposable
     private static Process Start(params string[] arguments) => Start(Tools.StartOf(QuorateProcess.CommandFile(), arguments));
 
     /// <summary>
-    /// Starts a process with the default SIGINT handling. Shells start background jobs with SIGINT ignored, which the test process and its
-    /// children may have inherited.
+    /// Starts <c>quorate</c> with SIGINT reset to its default handling. Shells start background jobs with SIGINT ignored, and a server that
+    /// inherited this through the test process would not react to the signal.
     /// </summary>
     private static Process StartListeningToSignals(params string[] arguments) => OperatingSystem.IsLinux()
         ? Start(new ProcessStartInfo("env", ["--default-signal=INT", Tools.Dotnet, QuorateProcess.CommandFile(), .. arguments]))

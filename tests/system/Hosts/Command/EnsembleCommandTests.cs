@@ -6,7 +6,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The command quorate ensemble, as a process with child processes.</summary>
+/// <summary>Tests <c>quorate ensemble</c> by running it as a real process, which starts each member as a child process.</summary>
 [Slow]
 public sealed partial class EnsembleCommandTests : IDisposable
 {
@@ -106,7 +106,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
         return process;
     }
 
-    /// <summary>Reads lines until one matches. Returns all of them.</summary>
+    /// <summary>Reads the process's output until a line matches <paramref name="isLast"/>, and returns all lines read.</summary>
     private async Task<List<string>> Until(Process process, Func<string, bool> isLast)
     {
         var lines = new List<string>();
@@ -125,7 +125,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
         }
         catch (OperationCanceledException)
         {
-            // The failure is reported below, with the output.
+            // Timed out. Fall through to the exception below, which includes the output so far.
         }
         throw new Xunit.Sdk.XunitException($"The awaited line did not come:\n{string.Join('\n', lines)}");
     }

@@ -2,7 +2,7 @@ using Quorate.Cli.Data;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>What quorate dns and quorate register log about an outage.</summary>
+/// <summary>Tests what <c>quorate dns</c> and <c>quorate register</c> log while they cannot reach the cluster.</summary>
 public sealed class OutageLogTests
 {
     private readonly OutageLog _log = new();

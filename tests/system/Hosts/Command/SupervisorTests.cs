@@ -3,7 +3,10 @@ using Quorate.Cli.Jobs;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The supervisor of quorate lock, elect and register, for any order and timing of events.</summary>
+/// <summary>
+/// Tests the supervisor, which decides when <c>quorate lock</c>, <c>elect</c> and <c>register</c> start, signal and kill their child
+/// program, with events in random order and at random times.
+/// </summary>
 public sealed class SupervisorTests
 {
     private static readonly Gen<TimeSpan> Times = Gen.OneOf(Gen.Const(0), Gen.Int[0, 400], Gen.Int[0, 6000]).Select(Milliseconds);
@@ -48,7 +51,10 @@ public sealed class SupervisorTests
         Assert.Equal((TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(3)), (times.Grace, times.LeaseGrace));
     }
 
-    /// <summary>With ZooKeeper's servers, half of the lease is left when the client asks to extend it.</summary>
+    /// <summary>
+    /// Against ZooKeeper servers, the client renews its lease only when half of it is left. The supervisor must not stop the program while
+    /// that renewal is still in flight.
+    /// </summary>
     [Fact]
     public void The_grace_period_never_begins_before_the_servers_had_time_to_extend_the_lease() =>
         Gen.Select(Gen.Int[1000, 12_000], Gen.Int[0, 12_000].Nullable()).Sample((timeout, killAfter) =>
@@ -105,7 +111,10 @@ public sealed class SupervisorTests
         Assert.Equal([(JobAction.Kill, 0)], supervisor.Decide(Milliseconds(9701 - 4 * search)));
     });
 
-    /// <summary>Returns the times of SIGTERM and SIGKILL for a host that polls every 50 ms and has a 2.5 s grace period.</summary>
+    /// <summary>
+    /// Simulates a lease that is not renewed, and returns when the supervisor sends SIGTERM and SIGKILL. The supervisor has a 2.5 s grace
+    /// period, and is polled every 50 ms plus the given scheduling delay.
+    /// </summary>
     private static (TimeSpan Terminated, TimeSpan Killed) EndOfLease(TimeSpan leaseEnd, Func<int, TimeSpan> delayOfTurn)
     {
         var supervisor = new Supervisor();

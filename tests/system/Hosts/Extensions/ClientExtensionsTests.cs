@@ -14,7 +14,10 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>The client in applications of the generic host, with an ensemble in this process.</summary>
+/// <summary>
+/// Tests the client's integration with the .NET generic host (dependency injection, configuration, health checks and service discovery)
+/// against an in-memory cluster.
+/// </summary>
 public class ClientExtensionsTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -133,7 +136,9 @@ public class ClientExtensionsTests
             }
     }
 
-    /// <summary>Starts an application that replies with its name and is registered.</summary>
+    /// <summary>
+    /// Starts an application that registers as an instance of orderService, and answers every HTTP request with the given name.
+    /// </summary>
     private static async Task<IHost> Offer(MemoryEnsemble ensemble, string name)
     {
         var builder = Application(ensemble);
@@ -177,7 +182,7 @@ public class ClientExtensionsTests
             }
             catch (Exception) when (stoppingToken.IsCancellationRequested)
             {
-                // The connection has ended.
+                // Expected: stopping the host closes the listener, which fails the pending call.
             }
         }
     }
@@ -308,7 +313,8 @@ public class ClientExtensionsTests
         using var host = builder.Build();
         await host.StartAsync(Cancel);
         await Until(() => log.Says("/app/Secrets/Database", "does not allow reading") && builder.Configuration["Limit"] == "1");
-        Assert.Null(builder.Configuration["Secrets"]);   // null rather than empty, although the znode has no readable children
+        // /app/Secrets has no readable children, but it must not be mistaken for a leaf, whose value would be an empty string.
+        Assert.Null(builder.Configuration["Secrets"]);
         await host.StopAsync(Cancel);
     }
 
@@ -378,7 +384,9 @@ public class ClientExtensionsTests
             await Task.Delay(5, Cancel);
     }
 
-    /// <summary>Connections that open sessions, but carry no other data until the test allows it.</summary>
+    /// <summary>
+    /// A transport that lets the session handshake through, but holds back all later requests until the test calls <c>Continue</c>.
+    /// </summary>
     private sealed class SlowTransport(ClientTransport inner) : ClientTransport
     {
         private readonly TaskCompletionSource _goesOn = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -9,7 +9,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Named and keyed connections, and where their options come from.</summary>
+/// <summary>
+/// Tests how named and keyed connections are registered for dependency injection, and how their options are read from configuration.
+/// </summary>
 public sealed class ConnectionRegistrationTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

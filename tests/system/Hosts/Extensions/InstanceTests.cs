@@ -14,7 +14,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Applications that register themselves: their address, and their log when they stop.</summary>
+/// <summary>
+/// Tests applications that register themselves as service instances: which address they advertise, and that they shut down without logging
+/// warnings.
+/// </summary>
 public sealed class InstanceTests : IDisposable
 {
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start();
@@ -91,7 +94,9 @@ public sealed class InstanceTests : IDisposable
         await host.StopAsync(Cancel);
     }
 
-    /// <summary>WebApplicationFactory stops the host while the application stops and disposes it.</summary>
+    /// <summary>
+    /// This happens with WebApplicationFactory, which calls StopAsync while the application is also stopping and disposing the same host.
+    /// </summary>
     [Fact]
     public async Task A_second_stop_after_the_disposal_does_not_fail()
     {
@@ -185,7 +190,7 @@ public sealed class InstanceTests : IDisposable
         _log.Lines.Clear();
         await host.StopAsync(Cancel);
         await ((IAsyncDisposable)host).DisposeAsync();
-        await Task.Delay(300, Cancel);   // late messages have arrived by now
+        await Task.Delay(300, Cancel);   // give background tasks time to log any late warning
         Assert.Empty(_log.Complaints);
     }
 
@@ -234,7 +239,9 @@ public sealed class InstanceTests : IDisposable
         Assert.Null(settings["Limit"]);
     }
 
-    /// <summary>Runs an application until clients find it, and stops it. Returns the address that they found.</summary>
+    /// <summary>
+    /// Runs the given application until it appears in service discovery, then stops it. Returns the endpoint that it registered.
+    /// </summary>
     private async Task<Uri> Found(HostApplicationBuilder builder)
     {
         await using var callers = new QuorateConnection(
@@ -273,7 +280,7 @@ public sealed class InstanceTests : IDisposable
         public void Dispose() { }
     }
 
-    /// <summary>Connections of another transport, with a local address that the test chooses.</summary>
+    /// <summary>Wraps a transport, so that its connections report the given IP address as their local address.</summary>
     private sealed class TransportFrom(ClientTransport inner, IPAddress address) : ClientTransport
     {
         internal override TimeProvider Time => inner.Time;
@@ -290,7 +297,10 @@ public sealed class InstanceTests : IDisposable
         }
     }
 
-    /// <summary>Leads, holds a lock, and waits for the same lock again.</summary>
+    /// <summary>
+    /// A hosted service that wins an election, acquires a lock and then waits for the same lock, so that host shutdown has to end both held
+    /// leases and a pending acquisition.
+    /// </summary>
     private sealed class Holder(QuorateConnection connection, TaskCompletionSource holds) : BackgroundService
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)

@@ -4,21 +4,27 @@ using CsCheck;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>The decisions of a scheduled job, without servers and timers.</summary>
+/// <summary>
+/// Tests the pure rules that decide when a scheduled job runs, retries or skips a run. No servers or timers are involved.
+/// </summary>
 public sealed class JobRulesTests
 {
     private static readonly DateTimeOffset Noon = At("2027-01-10 12:00Z");
 
     private static readonly Gen<string> Schedules = Gen.OneOf("*/20 * * * *", "30 * * * *", "30 2 * * *", "0,45 1,2 * * *", "@daily");
 
-    /// <summary>Times shortly before a zone changes its offset. Lord Howe changes by half an hour, and Santiago at midnight.</summary>
+    /// <summary>
+    /// Generates a time zone and a start time shortly before a daylight saving transition (for UTC, a leap day). Lord Howe is included
+    /// because it shifts by half an hour, and Santiago because it shifts at midnight.
+    /// </summary>
     private static readonly Gen<(string Zone, DateTimeOffset Start)> Places =
         from place in Gen.OneOf(
             ("UTC", "2024-02-29 00:00Z"), ("Europe/Berlin", "2024-03-31 01:00Z"), ("Europe/Berlin", "2024-10-27 01:00Z"),
             ("Australia/Lord_Howe", "2024-04-06 15:00Z"), ("Australia/Lord_Howe", "2024-10-05 15:30Z"),
             ("America/Santiago", "2024-04-07 03:00Z"), ("America/Santiago", "2024-09-08 04:00Z"))
         from before in Gen.Int[0, 6 * 3_600_000]
-        let zone = OperatingSystem.IsWindows() ? "UTC" : place.Item1   // without ICU, Windows knows none of the other zones
+        // Without ICU, Windows cannot resolve IANA time zone names, so test only UTC there.
+        let zone = OperatingSystem.IsWindows() ? "UTC" : place.Item1
         select (zone, At(place.Item2).AddMilliseconds(-before));
 
     private static readonly Gen<Visit[]> Histories = (
@@ -140,7 +146,7 @@ public sealed class JobRulesTests
     }
 
     [Theory]
-    [InlineData(null, false, 8, true)]   // at 0, 1, 2, 3, 14, 35, 76 and 157 s; the next run is due at 300 s
+    [InlineData(null, false, 8, true)]   // Eight attempts crash (at 0, 1, 2, 3, 14, 35, 76 and 157 s) before the next run is due at 300 s.
     [InlineData(2, false, 5, true)]
     [InlineData(null, true, 9, false)]
     public void From_its_fourth_crash_a_run_backs_off_and_is_given_up_like_any_failure(int? failures, bool blocks, int crashes, bool yields)
@@ -232,10 +238,16 @@ public sealed class JobRulesTests
         return zone!;
     }
 
-    /// <summary>One leader's turn: it starts after a delay, may see one of the two clocks skewed, and makes at most one attempt.</summary>
+    /// <summary>
+    /// One leader's turn at running the job, with at most one attempt. It begins <c>After</c> the previous turn, and either the instance's
+    /// clock or the cluster's clock is off by <c>Error</c>.
+    /// </summary>
     private sealed record Visit(TimeSpan After, TimeSpan Error = default, bool IsInstanceWrong = false, Outcome Outcome = default);
 
-    /// <summary>A model of a job that executes each step immediately and checks it against the true time.</summary>
+    /// <summary>
+    /// A model of a scheduled job. It applies each decision of <c>JobRules</c> immediately, and checks that no run starts before it is
+    /// really due, even when a clock is wrong.
+    /// </summary>
     private sealed class Job
     {
         private readonly ScheduledJobOptions _options;
@@ -279,7 +291,9 @@ public sealed class JobRulesTests
                     _now = retryAt;
         }
 
-        /// <summary>Returns whether the leader has made an attempt.</summary>
+        /// <summary>
+        /// Applies the decisions of <c>JobRules</c> until they either attempt a run (returns true) or wait (returns false).
+        /// </summary>
         private bool Lead(Visit visit)
         {
             _now += visit.After;

@@ -8,7 +8,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Leader services in the generic host, with a manual clock.</summary>
+/// <summary>Tests services registered with <c>AddLeaderService</c> in the generic host, using a manual clock.</summary>
 public sealed class LeaderServiceTests : IDisposable
 {
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
@@ -288,7 +288,7 @@ public sealed class LeaderServiceTests : IDisposable
         return host;
     }
 
-    /// <summary>A call of the service, which runs until the test ends it.</summary>
+    /// <summary>One invocation of the leader service, which keeps running until the test completes <c>End</c>.</summary>
     private sealed record Call(Job Service, Leadership Leadership, TaskCompletionSource End)
     {
         public CancellationToken Token => Leadership.CancellationToken;

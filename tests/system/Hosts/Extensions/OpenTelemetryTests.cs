@@ -9,7 +9,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>The telemetry that is exported when the application does not register the client's meter and activity source itself.</summary>
+/// <summary>
+/// Tests that the client's metrics and traces reach OpenTelemetry without the application registering the meter or the activity source.
+/// </summary>
 [Slow]
 public sealed class OpenTelemetryTests
 {
@@ -58,7 +60,8 @@ public sealed class OpenTelemetryTests
         Assert.Null(Activity.Current);
         await Assert.ThrowsAsync<NoNodeException>(() => connection.Current!.GetDataAsync("/none", Cancel).AsTask());
 
-        // The disconnected leader releases its lease just before the deadline, which still counts as a loss.
+        // The leader is disconnected, and releases its lease just before the deadline. Telemetry must still report that lease as lost
+        // (fenced), not as released.
         using var stop = new CancellationTokenSource();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => connection.Election("/leader").RunAsync(async leadership =>
         {

@@ -6,10 +6,10 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>The options of a connection from configuration.</summary>
+/// <summary>Tests how <c>QuorateOptions</c> are bound from configuration.</summary>
 public sealed class OptionsBindingTests
 {
-    /// <summary>The options that are not a single value, or that only code can set.</summary>
+    /// <summary>The options that the single-value binding test skips, because they are structured or can be set only in code.</summary>
     private static readonly string[] Others = ["DefaultAcl", "Tls", "Services", "CallbackFailed", "Transport", "Seed"];
 
     public static TheoryData<string> SingleValues =>

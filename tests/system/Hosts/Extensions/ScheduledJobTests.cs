@@ -11,7 +11,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Scheduled jobs in the generic host, with a manual clock that starts two seconds before the nightly run.</summary>
+/// <summary>Tests scheduled jobs in the generic host, using a manual clock that starts two seconds before the nightly 02:00 run.</summary>
 public sealed class ScheduledJobTests : IDisposable
 {
     private const string Nightly = "0 2 * * *", EachMinute = "* * * * *";
@@ -113,7 +113,8 @@ public sealed class ScheduledJobTests : IDisposable
     {
         var network = new AnswerLosingTransport(new(_ensemble), Encoding.UTF8.GetBytes(wordInRecord));
         using var host = await Start(network: network);
-        // Do not advance the clock past the first due time until the schedule has started.
+        // Wait until the leader has recorded the start of the schedule before advancing the clock. Schedules are not retroactive, so one
+        // that started after 02:00 would miss the first run.
         if (wordInRecord == "through")
             await network.Lost.Task.WaitAsync(Cancel);
         else
@@ -295,7 +296,10 @@ public sealed class ScheduledJobTests : IDisposable
 
     private bool IsLogged(string words) => _log.All.Any(line => line.Contains(words, StringComparison.Ordinal));
 
-    /// <summary>Returns when the leader has set its timer, so that the time can advance.</summary>
+    /// <summary>
+    /// Completes once the leader logs that it is waiting for the given time. Its timer is set by then, so the test can safely advance the
+    /// clock.
+    /// </summary>
     private Task<string> Waits(DateTimeOffset until) => _log.Has($"Job is waiting until {until:u}", Cancel);
 
     private Task<Call> NextCall() => _calls.Reader.ReadAsync(Cancel).AsTask().WaitAsync(TimeSpan.FromMinutes(2), Cancel);
@@ -340,7 +344,7 @@ public sealed class ScheduledJobTests : IDisposable
         string schedule = Nightly, Action<ScheduledJobOptions>? configure = null, ClientTransport? network = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        // The health check service would log the same messages that the tests search for.
+        // Silence the framework's logs: its health check service would repeat the messages that the tests search for.
         builder.Logging.AddProvider(new LogLinesProvider(_log)).AddFilter("Microsoft", LogLevel.None);
         builder.Services.UseTransport(network ?? new MemoryTransport(_ensemble)).AddSingleton(_calls);
         builder.Services.AddScheduledJob<Job>(_path, schedule, configure);
@@ -350,7 +354,7 @@ public sealed class ScheduledJobTests : IDisposable
         return host;
     }
 
-    /// <summary>An attempt, which runs until the test ends it.</summary>
+    /// <summary>One invocation of the scheduled job, which keeps running until the test completes <c>End</c>.</summary>
     private sealed record Call(Job Service, ScheduledRun Run, TaskCompletionSource End)
     {
         public CancellationToken Token => Run.Leadership.CancellationToken;
@@ -370,7 +374,7 @@ public sealed class ScheduledJobTests : IDisposable
         public void Dispose() => IsDisposed = true;
     }
 
-    /// <summary>The measurements of one job, each as its instrument, its outcome and its value.</summary>
+    /// <summary>Collects the metrics of one job as strings of the form "instrument outcome value".</summary>
     private sealed class Metrics : IDisposable
     {
         private readonly MeterListener _listener = new();

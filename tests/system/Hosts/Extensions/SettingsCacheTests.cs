@@ -4,7 +4,9 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Settings from znodes, when an application with a cache directory restarts.</summary>
+/// <summary>
+/// Tests the on-disk cache of settings read from znodes, which lets an application restart while the cluster is unreachable.
+/// </summary>
 public sealed class SettingsCacheTests : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();

@@ -8,7 +8,10 @@ using static Quorate.Tests.Hosts.Health.Facts;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>Each problem code has a test case, a text in problems.txt, a section in the guide, and a test with real servers.</summary>
+/// <summary>
+/// Tests that every health problem code has an example here, a text in problems.txt, a section in the guide problems.md, and a test with
+/// real servers.
+/// </summary>
 public sealed class CatalogueTests
 {
     private const string Message = "(A message of the kernel or the host, with its advice.)";
@@ -17,7 +20,7 @@ public sealed class CatalogueTests
     private static readonly ListenAddress Port = new("host1", 2181, "clientPort");
     private static readonly EnsembleMember[] Lines = [new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")];
 
-    /// <summary>For each problem code, runs a rule on input that has only this problem.</summary>
+    /// <summary>Maps each problem code to a function that runs a health rule on input that triggers exactly that problem.</summary>
     private static readonly Dictionary<string, Func<IEnumerable<Problem?>>> Examples = new()
     {
         ["no-ensemble"] = static () => Check(Healthy with { Members = [] }),
@@ -95,11 +98,16 @@ public sealed class CatalogueTests
         ["further-problems"] = static () => PrivacyRules.WithoutSettings(Healthy with { Problems = [DiskRules.FolderHangs()] }).Problems,
     };
 
-    /// <summary>The codes that a real server shows only for a moment, or only while a system call hangs.</summary>
+    /// <summary>
+    /// The problem codes that are exempt from needing a test with real servers, because a real server reports them only briefly, or only
+    /// while a system call hangs.
+    /// </summary>
     private static readonly string[] NotShownByServers =
         ["no-leader", "member-connecting", "report-missing", "member-behind", "directory-hangs"];
 
-    /// <summary>Problems whose detail or next step differs from the example of their code.</summary>
+    /// <summary>
+    /// Additional problems for the golden file. Each has a code from <c>Examples</c>, but a different detail or next-step text.
+    /// </summary>
     private static IEnumerable<Problem> Variations =>
     [
         Unreached("10.0.0.2", SocketError.Success),
@@ -147,7 +155,10 @@ public sealed class CatalogueTests
         Assert.Fail($"The texts have changed. If that is intended, copy {actual} to tests/system/Hosts/Health.");
     }
 
-    /// <summary>Wiping is safe only under conditions that do not fit on a status line, so only the guide may advise it.</summary>
+    /// <summary>
+    /// Wiping a data directory is safe only under conditions that are too long for a status line. So only the guide, which states those
+    /// conditions, may advise it.
+    /// </summary>
     [Fact]
     public void No_next_step_advises_wiping_a_data_directory() => Assert.All(Codes, static code =>
         Assert.DoesNotMatch("(?i)move everything|empty|wipe", Examples[code]().Single()!.NextStep));
@@ -190,7 +201,10 @@ public sealed class CatalogueTests
 
     private static Dictionary<string, string> OwnSecret(string hash) => new() { [SettingIds.OwnSecret] = hash };
 
-    /// <summary>Returns the problem of member 2 after member 3 has reported an attempt to connect to it at the given host.</summary>
+    /// <summary>
+    /// Returns the problem that is reported for member 2 when member 3 says that its last attempt to reach member 2 at
+    /// <paramref name="host"/> ended with <paramref name="error"/>.
+    /// </summary>
     private static Problem Unreached(string host, SocketError error)
     {
         var tried = new PeerAddress(host, 2888);

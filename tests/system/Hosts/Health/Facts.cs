@@ -3,7 +3,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>The status of a healthy three-member cluster, as seen by member 1, the leader.</summary>
+/// <summary>
+/// Test data for the health rules: the status of a healthy three-member cluster as seen by its leader, member 1, and variations of it.
+/// </summary>
 internal static class Facts
 {
     public static MemberStatus Follower => Member(2, "follower");
@@ -21,11 +23,11 @@ internal static class Facts
         Members = [Member(1, "leader"), second, Member(3, "follower")],
     };
 
-    /// <summary>Returns a member for each set of shared settings.</summary>
+    /// <summary>Returns one follower status per given dictionary, which that follower reports as its settings.</summary>
     public static MemberStatus[] WithSettings(params Dictionary<string, string>[] settings) =>
         [.. settings.Select(static (own, i) => Member(i + 1, "follower") with { Host = new(null, null, [], Settings: own) })];
 
-    /// <summary>Returns one member for each client load.</summary>
+    /// <summary>Returns one follower status per given client load, with ids starting at 1.</summary>
     public static MemberStatus[] WithLoads(params ClientLoad[] loads) =>
         [.. loads.Select(static (load, i) => Member(i + 1, "follower") with { Host = new(null, null, []) { ClientLoad = load } })];
 

@@ -3,11 +3,15 @@ using Quorate.Tests.Repository.Purity;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>The health rules use no files, sockets, clocks or tasks, and no types from admin/, which collects their input.</summary>
+/// <summary>
+/// Tests that the health rules are pure: they use no files, sockets, clocks or tasks, and do not depend on the code in admin/ that collects
+/// their input.
+/// </summary>
 public sealed class HealthPurityTests
 {
     /// <summary>
-    /// Plain data types from forbidden namespaces, and Environment, because compiler-generated iterators read the thread id.
+    /// Exceptions to the forbidden types. The System.Net types are plain data, and <c>Environment</c> is allowed because compiler-generated
+    /// iterators read the thread id from it.
     /// </summary>
     private static readonly string[] Allowed =
     [

@@ -8,7 +8,10 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Hosts.Health;
 
-/// <summary>Which problem a health rule reports, and which configuration changes in progress keep it from blocking a restart.</summary>
+/// <summary>
+/// Tests which problems the health rules report. Also tests that a problem does not block a rolling restart if it is expected while the
+/// operator changes the related configuration key.
+/// </summary>
 public sealed class RuleTests
 {
     [Theory]
@@ -162,7 +165,9 @@ public sealed class RuleTests
         Assert.Equal(isProblem, MemberRules.Check(member, status) is not null);
     }
 
-    /// <summary>Member 1 leads. Members 2 and 3 are not connected to each other.</summary>
+    /// <summary>
+    /// Member 1 is the leader, and members 2 and 3 cannot reach each other, so those two alone could not elect a successor.
+    /// </summary>
     [Theory]
     [InlineData(3, 1, 0, true), InlineData(3, 2, 0, false), InlineData(3, 1, 4, false), InlineData(4, 1, 0, false)]
     public void A_leader_may_leave_only_if_the_others_can_elect_a_successor(int voters, int leaving, int joining, bool stops)

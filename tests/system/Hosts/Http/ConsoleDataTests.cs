@@ -6,7 +6,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Http;
 
-/// <summary>What a real server tells the web console and its log about services and sessions.</summary>
+/// <summary>Tests the service data that a real server provides to the web console, and the session events that it logs.</summary>
 public sealed class ConsoleDataTests : IAsyncLifetime
 {
     private const string Ready = """{"endpoint":"http://a:1"}""";

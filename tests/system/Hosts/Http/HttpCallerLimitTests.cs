@@ -9,7 +9,9 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Http;
 
-/// <summary>Limits on the resources that HTTP clients can consume by not reading their responses.</summary>
+/// <summary>
+/// Tests the limits on the memory and work that an HTTP client can make the server spend, for example by not reading its responses.
+/// </summary>
 public sealed class HttpCallerLimitTests
 {
     [Fact]
@@ -49,7 +51,8 @@ public sealed class HttpCallerLimitTests
             await caller.GetStream().WriteAsync(Encoding.ASCII.GetBytes(requests), cancel);
             await asked.Task.WaitAsync(cancel);
         }
-        await Task.Delay(500, cancel);   // allow time for further requests to run, since closing the port would prevent them
+        // Give the server time to wrongly process the remaining pipelined requests. Closing the port right away would hide that bug.
+        await Task.Delay(500, cancel);
         await port.Close(cancel);
         Assert.Equal(1, pages);
 

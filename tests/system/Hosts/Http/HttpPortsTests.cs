@@ -9,7 +9,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Http;
 
-/// <summary>The HTTP ports for operators, with a real server and real requests.</summary>
+/// <summary>Tests the admin and metrics HTTP ports, with a real server and real requests.</summary>
 public sealed class HttpPortsTests : IDisposable
 {
     private const int GetData = 4;
@@ -54,7 +54,7 @@ public sealed class HttpPortsTests : IDisposable
                 || line.StartsWith("process_", StringComparison.Ordinal) || line.StartsWith("dotnet_", StringComparison.Ordinal));
     }
 
-    /// <summary>The host supplies the descriptor counts, so kernel tests cannot cover them.</summary>
+    /// <summary>The file descriptor counts in <c>mntr</c> come from the host process, so the kernel's tests cannot cover them.</summary>
     [Fact]
     public async Task Mntr_has_the_file_descriptors()
     {
@@ -123,7 +123,8 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     /// <summary>
-    /// DNS rebinding: a malicious site can resolve its own name to this machine and read the port through an operator's browser.
+    /// Checking the Host header prevents DNS rebinding, in which a malicious site points its own name at 127.0.0.1 and then reads the admin
+    /// port through an operator's browser.
     /// </summary>
     [Theory]
     [InlineData("evil.example", HttpStatusCode.Forbidden)]
@@ -180,7 +181,10 @@ public sealed class HttpPortsTests : IDisposable
             refusal.Message);
     }
 
-    /// <summary>Advice to remove the address key would not do: without it, an HTTP port listens only on loopback.</summary>
+    /// <summary>
+    /// The error must suggest 0.0.0.0 rather than removing the address setting, because an HTTP port without a configured address listens
+    /// only on loopback.
+    /// </summary>
     [Fact]
     public void The_bind_error_for_a_non_local_address_suggests_the_wildcard_address() => Assert.EndsWith(
         "or to 0.0.0.0 to listen on all addresses.",
@@ -188,7 +192,8 @@ public sealed class HttpPortsTests : IDisposable
         StringComparison.Ordinal);
 
     /// <summary>
-    /// Sends the same commands to ZooKeeper's AdminServer. Quorate must return all of its fields, with the same JSON types.
+    /// Sends the same admin commands to ZooKeeper's AdminServer and to Quorate. Quorate must return every field that ZooKeeper returns,
+    /// with the same JSON type.
     /// </summary>
     /// <remarks>Zxids and session ids are the exception: Quorate sends strings, because a double cannot hold them exactly.</remarks>
     [Slow]
@@ -211,7 +216,7 @@ public sealed class HttpPortsTests : IDisposable
         using var onReal = await Prepare(real.Port);
         using var onQuorate = await Prepare(server.Port);
 
-        // Fields that describe Java internals or features that Quorate does not have.
+        // Quorate may omit these fields, which describe Java internals or features that it does not have.
         string[] without = ["server_stats.provider_null", "server_stats.fsync_threshold_exceed_count", "server_stats.non_mtls"];
         string[] commands =
         [
@@ -260,11 +265,14 @@ public sealed class HttpPortsTests : IDisposable
     {
         var client = await RawClient.Connect(port, 20_000, Cancel);
         Assert.Equal(0, (await client.Create("/mine", [], 1, Cancel)).Error);
-        Assert.Equal(0, (await client.Call(GetData, new JuteBytes().Text("/mine").Bool(true), Cancel)).Error);   // with a watch
+        Assert.Equal(0, (await client.Call(GetData, new JuteBytes().Text("/mine").Bool(true), Cancel)).Error);   // true sets a watch
         return client;
     }
 
-    /// <summary>Returns the name and JSON type of every field. Names that are ids or paths are replaced with "*".</summary>
+    /// <summary>
+    /// Fetches the given URL, and returns the name and type of every field in its JSON response. Field names that are ids or znode paths
+    /// become "*", so that different servers can be compared.
+    /// </summary>
     private static async Task<HashSet<string>> Fields(Uri url)
     {
         using var answer = JsonDocument.Parse(await Client.GetStringAsync(url, Cancel));
@@ -312,7 +320,7 @@ public sealed class HttpPortsTests : IDisposable
         }
     }
 
-    /// <summary>Starts a server with both ports.</summary>
+    /// <summary>Starts a server with an admin port (index 0) and a metrics port (index 1).</summary>
     private Task<RunningServer> Start(Func<ServerOptions, ServerOptions>? change = null, LogLines? log = null) => RunningServer.Start(
         _folder.Path, Cancel, options => (change is null ? options : change(options)) with
         {

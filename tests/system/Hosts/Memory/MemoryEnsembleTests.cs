@@ -3,7 +3,9 @@ using Quorate.Tests.Hosts.Clients;
 
 namespace Quorate.Tests.Hosts.Memory;
 
-/// <summary>The ensemble that applications embed in their tests, with its client, and all faults that it can simulate.</summary>
+/// <summary>
+/// Tests <c>MemoryEnsemble</c>, the in-memory cluster that applications embed in their own tests, and the faults that it can simulate.
+/// </summary>
 public class MemoryEnsembleTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -62,7 +64,8 @@ public class MemoryEnsembleTests
             await client.CreateAsync("/acknowledged", cancellationToken: Cancel);
             member.HangDisk();
             var lost = client.CreateAsync("/in-doubt", cancellationToken: Cancel);
-            // The client rejects a second request only after it has sent the create. Until then, the disk may receive other requests.
+            // Make sure that the create has been sent: only then does the client reject a second request. Otherwise, the disk request
+            // awaited below could be an unrelated one.
             await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/", Cancel));
             SpinWait.SpinUntil(() => member.DiskIsAsked);
             member.Kill(power: true);

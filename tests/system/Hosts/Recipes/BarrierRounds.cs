@@ -1,13 +1,14 @@
 namespace Quorate.Tests.Hosts.Recipes;
 
 /// <summary>
-/// Parties that meet at a double barrier in several rounds. No party may pass before all have entered, or leave before all leave.
+/// Runs participants through several rounds of a double barrier. Asserts that <c>EnterAsync</c> and <c>LeaveAsync</c> each return only
+/// after every participant has called them.
 /// </summary>
 internal sealed class BarrierRounds(int participants, int rounds)
 {
     private readonly int[] _entering = new int[rounds], _leaving = new int[rounds];
 
-    /// <summary>Takes part in all rounds as one of the parties.</summary>
+    /// <summary>Enters and leaves the barrier in every round, with the given client as one participant.</summary>
     public async Task TakePart(QuorateSession client, CancellationToken cancellation)
     {
         var barrier = client.DoubleBarrier("/meet", participants);

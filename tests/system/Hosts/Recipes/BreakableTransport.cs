@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>The connections of another transport, which the test can interrupt and restore.</summary>
+/// <summary>Wraps a transport, so that a test can break all its connections and later allow new ones.</summary>
 internal sealed class BreakableTransport(ClientTransport inner) : ClientTransport
 {
     private readonly Lock _gate = new();
@@ -50,7 +50,10 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
             _isCut = false;
     }
 
-    /// <summary>A closed link would retain its whole session, which <see cref="RetentionTests"/> would blame on the client.</summary>
+    /// <summary>
+    /// Drops the reference to a closed link. Keeping it would keep the link's whole session reachable, which <see cref="RetentionTests"/>
+    /// would report as a leak in the client.
+    /// </summary>
     private void Forget(Link link)
     {
         lock (_gate)

@@ -2,7 +2,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Cleaning a cache directory deletes only the cache's own expired files.</summary>
+/// <summary>Tests that cleaning a cache directory deletes only the cache's own expired files.</summary>
 public sealed class CacheStoreTests : IDisposable
 {
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);

@@ -5,7 +5,7 @@ using Quorate.Tests.Hosts.Clients;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Counter, queue, barriers and groups, with Quorate and with ZooKeeper.</summary>
+/// <summary>Tests the counter, queue, barrier and group recipes against both Quorate and ZooKeeper.</summary>
 public abstract class CollectionTests : TwoServers
 {
     private protected CollectionTests(IServerFixture fixture)

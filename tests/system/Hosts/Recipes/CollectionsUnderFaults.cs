@@ -6,7 +6,7 @@ using Quorate.Tests.Hosts.Clients;
 namespace Quorate.Tests.Hosts.Recipes;
 
 /// <summary>
-/// Counter, queue, barriers, groups and cached subtrees while members are killed, paused or isolated, and sessions expire.
+/// Tests the counter, queue, barrier, group and tree cache recipes while servers are killed, paused or isolated, and sessions expire.
 /// </summary>
 [Slow]
 public class CollectionsUnderFaults
@@ -24,7 +24,9 @@ public class CollectionsUnderFaults
 
     private static byte[] Bytes(int value) => Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Kills one member after the other, each after some progress, until the work is done.</summary>
+    /// <summary>
+    /// Kills and restarts the members in turn until <paramref name="work"/> completes, pausing between kills so that it can make progress.
+    /// </summary>
     private static async Task KillMembers(MemoryEnsemble ensemble, Task work)
     {
         for (var round = 0; !work.IsCompleted; round++)
@@ -59,7 +61,7 @@ public class CollectionsUnderFaults
                 }
                 catch (ConnectionLossException)
                 {
-                    // The request was not carried out.
+                    // ConnectionLossException guarantees that the addition was not applied, so do not count it.
                 }
         }
         await KillMembers(ensemble, Task.WhenAll([Add(), Add(), Add()]));
@@ -179,7 +181,9 @@ public class CollectionsUnderFaults
         await Task.WhenAll(leaving, two.LeaveAsync(Cancel).AsTask());
     }
 
-    /// <summary>Removes the watch of a waiting client, and the one that it sets next.</summary>
+    /// <summary>
+    /// Removes the client's watch on the given path twice. The second removal proves that the waiting recipe has set its watch again.
+    /// </summary>
     private static async Task Unwatch(QuorateSession client, string path, Task waiting)
     {
         for (var removed = 0; removed < 2;)
@@ -205,7 +209,7 @@ public class CollectionsUnderFaults
             Answer = (xid, op) =>
             {
                 if (op == OpCode.Delete)
-                    given.Cancel();   // too late: the request has been sent
+                    given.Cancel();   // cancel when the server has already received the delete
                 var reply = ScriptedServer.Reply(xid);
                 return op switch
                 {
@@ -229,7 +233,7 @@ public class CollectionsUnderFaults
         await using var other = new QuorateConnection(At(ensemble));
         await using var first = await one.JoinGroupAsync("/g", "first", cancellationToken: Cancel);
         await using var second = await other.JoinGroupAsync("/g", "second", cancellationToken: Cancel);
-        wire.Cut();   // so that the client does not reconnect before the assertion
+        wire.Cut();   // keeps "first" from rejoining before the test has seen it leave the group
         ensemble.ExpireSession(one.Current!.Id);
         await Until(second, "second");
         wire.Heal();

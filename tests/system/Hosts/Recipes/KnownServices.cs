@@ -2,7 +2,7 @@ namespace Quorate.Tests.Hosts.Recipes;
 
 internal static class KnownServices
 {
-    /// <summary>Waits until a registry knows the names of the services.</summary>
+    /// <summary>Waits until the given registry has loaded the list of service names, and returns that list.</summary>
     public static async ValueTask<IReadOnlyList<string>> KnownNames(this ServiceRegistry registry, CancellationToken cancel)
     {
         while (true)

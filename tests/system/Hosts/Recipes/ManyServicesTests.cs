@@ -2,7 +2,10 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>The cost of a registry with many services, measured in allocated bytes because these do not depend on the machine.</summary>
+/// <summary>
+/// Tests the cost of a lookup in a registry with many services. Cost is measured in allocated bytes, which unlike time do not depend on the
+/// machine.
+/// </summary>
 public sealed class ManyServicesTests
 {
     [Fact]

@@ -4,7 +4,10 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>A census of reachable objects. Unlike the size of the heap, it is not affected by other tests or by the server.</summary>
+/// <summary>
+/// Counts the objects reachable from given roots, to detect leaks. Unlike the heap size, this count is not affected by other tests or by
+/// the in-process server.
+/// </summary>
 internal static class ObjectGraph
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
@@ -27,7 +30,10 @@ internal static class ObjectGraph
         return seen.CountBy(static one => one.GetType()).ToDictionary();
     }
 
-    /// <summary>Whether the census must skip an object because it references the server or process-wide state.</summary>
+    /// <summary>
+    /// Whether the given object leads to the in-process server or to process-wide state. Such objects are skipped, so that only the
+    /// client's own objects are counted.
+    /// </summary>
     private static bool IsShared(object value) =>
         value is MemberInfo or Assembly or Thread or ExecutionContext or SynchronizationContext or IServiceProvider
         || value.GetType().Assembly == typeof(MemoryEnsemble).Assembly

@@ -3,7 +3,10 @@ using CsCheck;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>The list of recently changed paths, which saves readers of a tree cache from comparing whole snapshots.</summary>
+/// <summary>
+/// Tests <c>RecentChanges</c>, the list of recently changed paths that lets readers of a tree cache find changes without comparing whole
+/// snapshots.
+/// </summary>
 public sealed class RecentChangesTests
 {
     [Fact]

@@ -14,7 +14,10 @@ public sealed class RetentionTests : IAsyncDisposable
 {
     private const int WarmUp = 25, Rounds = 250, RoundsPerReconnect = 50;
 
-    /// <summary>Tolerances: pools keep their peak size, and a loop may briefly have no timer or watch when the baseline is taken.</summary>
+    /// <summary>
+    /// How many extra objects (<c>SpareObjects</c>) and extra timers or watches (<c>Spare</c>) do not count as a leak. Object pools keep
+    /// their peak size, and the baseline may be taken while a background loop briefly has no timer or watch.
+    /// </summary>
     private const int SpareObjects = Rounds / 2, Spare = 4;
 
     private static readonly Dictionary<string, Func<RetentionTests, int, Task>> HostedUses = new()
@@ -58,7 +61,8 @@ public sealed class RetentionTests : IAsyncDisposable
     {
         await Start(use);
         var churn = await RecipeChurn.Open(Connection, Get<ServiceRegistry>(), Cancel);
-        using var lifetime = new CancellationTokenSource();   // long-lived like a host's stopping token, to expose leaked callbacks
+        // This token outlives all rounds, like a host's stopping token, so callbacks that stay registered on it show up as leaks.
+        using var lifetime = new CancellationTokenSource();
         object[] roots = [churn, lifetime, _transport, Get<IEnumerable<IHostedService>>(), Get<IConfiguration>()];
         await Repeat(0, WarmUp);
         var baseline = await Measure(roots);
@@ -66,7 +70,7 @@ public sealed class RetentionTests : IAsyncDisposable
 
         await Repeat(WarmUp, Rounds);
 
-        // Clean-up runs in the background, and some of it after minutes.
+        // Cleanup runs in the background, partly on timers of several minutes, so allow up to 30 simulated minutes.
         string? growth = null;
         for (var minute = 0; minute < 30; minute++)
             if ((growth = (await Measure(roots)).GrowthSince(baseline)) is null)
@@ -157,7 +161,7 @@ public sealed class RetentionTests : IAsyncDisposable
         await using var instance = await registry.RegisterAsync(new() { Service = $"s{n}", Endpoint = new("http://10.0.0.1") }, Cancel);
         await AdvanceUntil(() => registry.WatchServices().Names?.Contains($"s{n}") == true);
         await Get<ServiceEndpointResolver>().GetEndpointsAsync($"http://s{n}", Cancel);
-        _ensemble.Advance(TimeSpan.FromSeconds(5));   // the resolver disposes providers that are idle
+        _ensemble.Advance(TimeSpan.FromSeconds(5));   // advance the clock, so that the resolver disposes its idle endpoint providers
     }
 
     private async Task Depose()
@@ -200,7 +204,10 @@ public sealed class RetentionTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Leads until the test deposes it. As a job, it completes each run at its second attempt.</summary>
+    /// <summary>
+    /// A leader service and scheduled job that blocks until the test releases its leadership. As a job, it blocks only in the first attempt
+    /// of each run, and completes the retry immediately.
+    /// </summary>
     private sealed class Leader(Channel<Leadership> leaderships) : ILeaderService, IScheduledJob
     {
         public async ValueTask LeadAsync(Leadership leadership)

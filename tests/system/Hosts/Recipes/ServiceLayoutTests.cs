@@ -9,7 +9,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Instances that programs in other languages register and find.</summary>
+/// <summary>Tests that the service registry interoperates with the znode layouts of Curator, Spring Cloud and Dubbo.</summary>
 [Slow]
 public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixture), IClassFixture<QuorateFixture>
 {

@@ -3,7 +3,7 @@ using Quorate.Tests.Hosts.Clients;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Registering and discovering services, with Quorate and with ZooKeeper.</summary>
+/// <summary>Tests service registration and discovery against both Quorate and ZooKeeper.</summary>
 public abstract class ServiceRegistryTests : TwoServers
 {
     private protected ServiceRegistryTests(IServerFixture fixture)
@@ -95,7 +95,7 @@ public abstract class ServiceRegistryTests : TwoServers
         {
             wire.Cut();
             if (round == 1)
-                await callers.Current!.DisposeAsync();   // the view continues with a new session
+                await callers.Current!.DisposeAsync();   // close the session too, so that the view must catch up in a new one
             await registrations[round].UpdateAsync(Order(1000 + round), Cancel);
             await registrations[10 + round].DisposeAsync();
             await registry.RegisterAsync(Order(2000 + round, $"new{round}"), Cancel);

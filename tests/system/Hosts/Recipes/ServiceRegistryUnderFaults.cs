@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Registered and discovered services while sessions expire, and members are killed, paused or isolated.</summary>
+/// <summary>Tests service registration and discovery while sessions expire and servers are killed, paused or isolated.</summary>
 [Slow]
 public class ServiceRegistryUnderFaults
 {
@@ -38,7 +38,7 @@ public class ServiceRegistryUnderFaults
         for (var round = 0; round < 3; round++)
         {
             var former = await connection.GetSessionAsync(Cancel);
-            wire.Cut();   // so that the client does not reconnect before the assertion
+            wire.Cut();   // keeps the instance from registering again before the view has seen it disappear
             ensemble.ExpireSession(former.Id);
             await Until(view);
             wire.Heal();
@@ -60,7 +60,7 @@ public class ServiceRegistryUnderFaults
         await using var registration = await new ServiceRegistry(connection).RegisterAsync(Order(1), Cancel);
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
         registration.StateChanged += state => throw new InvalidDataException(state.ToString());
-        wire.Cut();   // so that the client does not reconnect before the assertion
+        wire.Cut();   // keeps the instance from registering again before the view has seen it disappear
         ensemble.ExpireSession(connection.Current!.Id);
         await Until(view);
         wire.Heal();

@@ -2,7 +2,9 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>Service views while the caller, the instances or both are disconnected from the cluster.</summary>
+/// <summary>
+/// Tests service views while the discovering client, the registered instances, or both are disconnected from the cluster.
+/// </summary>
 public sealed class ServiceViewTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -72,7 +74,8 @@ public sealed class ServiceViewTests
         ensemble.ExpireSession(instances.Current!.Id);
         ensemble.ExpireSession(callers.Current!.Id);
         await expired.WaitAsync(Cancel);
-        await other.Current!.DeleteAsync("/services/orders", cancellationToken: Cancel);   // as the servers do with an empty container
+        // Delete the empty service znode, as the servers would eventually do because it is a container.
+        await other.Current!.DeleteAsync("/services/orders", cancellationToken: Cancel);
         toCaller.Heal();
         await Until(view, "", "1 2 3");
         Assert.Equal(["orders"], await registry.KnownNames(Cancel));

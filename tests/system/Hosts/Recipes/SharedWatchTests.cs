@@ -2,7 +2,10 @@ using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>A recipe removes its watch, unless another user in the same session needs it.</summary>
+/// <summary>
+/// Tests that a recipe removes its watch from the server when it is done, unless another recipe or the application still watches that path
+/// in the same session.
+/// </summary>
 public sealed class SharedWatchTests : IAsyncLifetime
 {
     private static readonly TimeSpan Hang = TimeSpan.FromMinutes(2);

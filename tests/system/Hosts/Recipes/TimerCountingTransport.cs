@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>A transport whose clock knows the timers that are set, and retains their callbacks as a real clock does.</summary>
+/// <summary>
+/// Wraps a transport to count the client's armed timers. Like a real clock, it keeps their callbacks reachable, so that leak tests also see
+/// the objects that a forgotten timer retains.
+/// </summary>
 internal sealed class TimerCountingTransport(ClientTransport inner) : ClientTransport
 {
     private readonly Clock _clock = new(inner.Time);

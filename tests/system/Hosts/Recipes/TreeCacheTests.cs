@@ -4,7 +4,7 @@ using Quorate.Tests.Hosts.Clients;
 
 namespace Quorate.Tests.Hosts.Recipes;
 
-/// <summary>A cached subtree, with Quorate and with ZooKeeper.</summary>
+/// <summary>Tests <c>TreeCache</c> against both Quorate and ZooKeeper.</summary>
 public abstract class TreeCacheTests : TwoServers
 {
     private protected TreeCacheTests(IServerFixture fixture)
@@ -129,7 +129,8 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     /// <summary>
-    /// Two znodes always change together, while connections break. No snapshot of the cache may contain only one of the changes.
+    /// Updates two znodes in one transaction, many times, while the cache's connection keeps breaking. A snapshot that is marked consistent
+    /// must never show only one of the two updates.
     /// </summary>
     [Fact]
     public async Task A_snapshot_shows_the_tree_at_one_moment()

@@ -9,7 +9,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Client and server clocks keep counting while the machine is suspended (kernel/docs/design/client.md#suspended-computers).
+/// Tests that the client and server clocks keep counting while the machine is suspended (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 public class BootClockTests
 {
@@ -20,7 +20,10 @@ public class BootClockTests
 
     private EmulatedBootClock Clock => field ??= new(() => _monotonic, () => _wall);
 
-    /// <summary>The uptime of Linux includes suspensions. It is truncated to hundredths of a second.</summary>
+    /// <summary>
+    /// Uses /proc/uptime as the reference, because it includes time spent suspended. It is truncated to hundredths of a second, hence the
+    /// 10 ms tolerance.
+    /// </summary>
     [Theory]
     [InlineData("client")]
     [InlineData("server")]
@@ -38,7 +41,8 @@ public class BootClockTests
     }
 
     /// <summary>
-    /// The JIT binds a [SuppressGCTransition] P/Invoke when it optimizes the caller, even in a branch for another operating system.
+    /// The JIT resolves a [SuppressGCTransition] P/Invoke as soon as it optimizes the caller, even if the call is in a branch for another
+    /// operating system, where the native function does not exist. So the hosts must not use that attribute.
     /// </summary>
     [Theory]
     [InlineData(typeof(BootTime))]
@@ -89,7 +93,7 @@ public class BootClockTests
         for (var minute = 0; minute < 60; minute++)
         {
             Pass(60 * Second);
-            _wall += 30 * Millisecond;   // 500 ppm, the maximum at which a correct time service adjusts the clock
+            _wall += 30 * Millisecond;   // 30 ms per minute is 500 ppm, NTP's maximum slew rate
             Clock.Read();
         }
         Assert.Equal(3607 * Second, Clock.Read());

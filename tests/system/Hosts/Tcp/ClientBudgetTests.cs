@@ -5,7 +5,9 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>How many watches and connections fit into the client memory budget, given the TCP host's per-connection cost.</summary>
+/// <summary>
+/// Tests how many watches and connections fit into the server's memory budget for clients, given the TCP host's per-connection cost.
+/// </summary>
 public sealed class ClientBudgetTests
 {
     private const int Megabyte = 1 << 20;
@@ -21,7 +23,7 @@ public sealed class ClientBudgetTests
         Assert.InRange(Math.Max(table.Bytes, table.RetainedBytes) + 1000 * ClientMemory.PlainConnectionBytes, 0, limit);
     }
 
-    /// <summary>The numbers are those of the checklist (hosts/docs/operating/checklist.md#hardware).</summary>
+    /// <summary>The container sizes and connection counts are those promised in hosts/docs/operating/checklist.md#hardware.</summary>
     [Theory]
     [InlineData(256, 3500, 1600), InlineData(512, 8000, 3700), InlineData(1024, 17_000, 7900), InlineData(4096, 70_000, 33_000)]
     public void A_container_holds_as_many_connections_as_the_hardware_checklist_promises(long megabytes, int plain, int withTls)

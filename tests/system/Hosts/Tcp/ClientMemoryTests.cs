@@ -7,8 +7,8 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Limits on the client memory that a server holds outside the kernel. Connections that exceed them are closed and the reason is logged,
-/// while other clients' reads, deletes and pings still succeed.
+/// Tests the limits on the memory that the TCP host and its sockets hold for clients. The server must close the connections that exceed
+/// them and log why, while other clients' reads, deletes and pings still succeed.
 /// </summary>
 public sealed class ClientMemoryTests : IDisposable
 {
@@ -43,7 +43,8 @@ public sealed class ClientMemoryTests : IDisposable
         await _log.Has("partially received requests are using too much memory in total (quorate.maxClientBytes)", Cancel);
         await GoesOn(other);
 
-        // The incomplete requests still fill the budget, but are evicted for a client that completes its request.
+        // The incomplete requests still fill the memory budget. The server must close their connections to make room for this large,
+        // complete request.
         Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
     }
 
@@ -71,7 +72,9 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    /// <summary>Events are sent whether or not a client reads, so they can fill the memory of a server.</summary>
+    /// <summary>
+    /// Watch events are generated even for a client that has stopped reading, so without a limit they could exhaust the server's memory.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(Clients)]
@@ -96,7 +99,10 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    /// <summary>Each reply fits entirely into its socket's send buffer, so the server process itself buffers nothing.</summary>
+    /// <summary>
+    /// The replies are small enough to fit entirely into the sockets' send buffers. The server process then buffers nothing, so only socket
+    /// memory can exceed the budget.
+    /// </summary>
     [Fact]
     public async Task Unsent_replies_in_socket_buffers_count_toward_the_client_budget()
     {
@@ -111,7 +117,10 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    /// <summary>The server stops reading from these clients. Its budget allows large receive buffers for only a few of them.</summary>
+    /// <summary>
+    /// The clients send requests but never read replies, so the server pauses them and their requests pile up in the socket receive
+    /// buffers. To stay within its memory budget, the server may give only a few of them a large buffer.
+    /// </summary>
     [Fact]
     public async Task Unread_requests_in_socket_buffers_are_bounded()
     {
@@ -130,7 +139,8 @@ public sealed class ClientMemoryTests : IDisposable
         Assert.DoesNotContain(_log.All, static line => line.Contains(SocketsAreFull, StringComparison.Ordinal));
         await GoesOn(other);
 
-        // The second column has the local address, and the fifth has the bytes in the queues for sending and for receiving.
+        // Sums the receive queues of the sockets on the given port. In /proc/net/tcp, the second column is the local address, and the fifth
+        // is tx_queue:rx_queue in hexadecimal.
         static long UnreadBytes(int port) => File.ReadLines("/proc/net/tcp")
             .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Where(columns => columns[1].EndsWith($":{port:X4}", StringComparison.Ordinal))
@@ -164,7 +174,8 @@ public sealed class ClientMemoryTests : IDisposable
         }, _log);
 
     /// <summary>
-    /// Has many clients request large znodes with distinct data, without reading the replies. Returns the size of one reply.
+    /// Creates large znodes with random data, then opens many connections that each request one and do not read the reply. Returns the size
+    /// of one reply.
     /// </summary>
     private async Task<int> AskWithoutReading(RunningServer server, RawClient writer, int znodes)
     {
@@ -216,7 +227,7 @@ public sealed class ClientMemoryTests : IDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The server has closed the connection.
+            // Expected when the server evicts this connection.
         }
     }
 }

@@ -10,13 +10,18 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The sockets of .NET, as on Windows and macOS.</summary>
+/// <summary>Runs the client socket tests with .NET's asynchronous sockets, which the server uses on Windows and macOS.</summary>
 public sealed class PortableClientSocketTests() : ClientSocketTests(isPolled: false);
 
-/// <summary>Sockets that the kernel thread polls, as on Linux.</summary>
+/// <summary>
+/// Runs the client socket tests with sockets that Quorate's kernel thread polls through epoll, as the server does on Linux.
+/// </summary>
 public sealed class PolledClientSocketTests() : ClientSocketTests(isPolled: true);
 
-/// <summary>Client connections over real sockets. The test plays the role of the kernel thread.</summary>
+/// <summary>
+/// Tests how <c>ClientSocket</c> turns the bytes from a real socket into kernel inputs. The test takes these from the mailbox, in place of
+/// the kernel thread.
+/// </summary>
 public abstract class ClientSocketTests : IDisposable
 {
     private const int FrameBytesMax = 10_000;
@@ -71,11 +76,12 @@ public abstract class ClientSocketTests : IDisposable
         accepted.Poll(-1, SelectMode.SelectRead);
         var mailbox = new Mailbox<QueuedInput>(64, 1 << 20);
         var services = new ClientServices(mailbox, new(1000, 100_000, 1_000_000), FrameBytesMax, NullLogger.Instance);
-        // Holding the lock keeps other threads from counting. "mntr" has already arrived, so Run receives it on this thread.
+        // While this thread holds the lock, no other thread can count file descriptors. "mntr" has already arrived, so Run receives it on
+        // this thread, and could post it to the mailbox only by wrongly counting inline.
         lock (FileDescriptors.Counting)
         {
             _ = new ClientSocket(new PlainTransport(accepted), (IPEndPoint)accepted.RemoteEndPoint!, default, services).Run();
-            Assert.Equal(1, mailbox.Count);   // ClientOpened
+            Assert.Equal(1, mailbox.Count);   // only ClientOpened, not yet the mntr request
         }
     }
 
@@ -155,7 +161,7 @@ public abstract class ClientSocketTests : IDisposable
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _socket.SetPaused(PauseReasons.Kernel, true);
-        // A receive was pending already, so its frames still arrive.
+        // Pausing does not cancel the receive that is already pending, so this frame is still delivered.
         _client.Send(Frame(10, 1));
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
         _socket.SetPaused(PauseReasons.QueuedRequests, true);
@@ -222,7 +228,7 @@ public abstract class ClientSocketTests : IDisposable
         await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Returns the next input and immediately marks it as processed.</summary>
+    /// <summary>Waits for the next input in the mailbox, and marks it as processed so that the socket keeps reading.</summary>
     private QueuedInput Next()
     {
         for (var timeout = Environment.TickCount64 + 60_000; Environment.TickCount64 < timeout;)

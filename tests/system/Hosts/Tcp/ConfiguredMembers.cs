@@ -7,7 +7,9 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Members over TCP in this process, each with its own zoo.cfg and data folder, on the loopback address.</summary>
+/// <summary>
+/// A test harness that runs cluster members in this process, connected over loopback TCP. Each has its own zoo.cfg and data directory.
+/// </summary>
 internal sealed class ConfiguredMembers : IAsyncDisposable
 {
     private const int Reconfig = 16;
@@ -30,17 +32,20 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
 
     public int[] Clients { get; } = FreePorts();
 
-    /// <summary>ZooKeeper's election ports. They are not used, but must differ.</summary>
+    /// <summary>
+    /// The election ports for the server lines, indexed by member id. Quorate never opens them, but a server line that repeats another's
+    /// port is rejected.
+    /// </summary>
     public int[] Elections { get; } = FreePorts();
 
-    /// <summary>Changes the options that a member has read from its zoo.cfg.</summary>
+    /// <summary>A hook that modifies each member's options after its zoo.cfg has been read.</summary>
     public Func<ServerOptions, ServerOptions> Adjust { get; init; } = static options => options;
 
-    /// <summary>Returns the server line of a member.</summary>
+    /// <summary>Returns the <c>server.N=...</c> configuration line for the given member.</summary>
     public string Line(int id, string host = "127.0.0.1", int? peers = null, int? clients = null, string role = "") =>
         $"server.{id}={host}:{peers ?? Peers[id]}:{Elections[id]}{role};127.0.0.1:{clients ?? Clients[id]}";
 
-    /// <summary>The log of a member since its last start.</summary>
+    /// <summary>Returns the lines that the given member has logged since it last started.</summary>
     public LogLines Log(int id) => _logs[id];
 
     public string DataFolder(int id) => _folder[$"{id}"];
@@ -78,14 +83,14 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
                 await member.DisposeAsync();
     }
 
-    /// <summary>Sends a reconfig through a member. Returns the error code.</summary>
+    /// <summary>Sends a reconfig with the given server lines to the given client port, and returns its error code.</summary>
     public async Task<int> Change(int port, params string[] joining)
     {
         using var client = await RawClient.Connect(port, Timeout, Cancel);
         return (await client.Call(Reconfig, new JuteBytes().Text(string.Join(',', joining)).Null().Null().Long(-1), Cancel)).Error;
     }
 
-    /// <summary>Returns the server lines in /zookeeper/config, as a client of a member reads them.</summary>
+    /// <summary>Reads /zookeeper/config through the given client port, and returns its server lines.</summary>
     public async Task<string[]> List(int port)
     {
         using var client = await RawClient.Connect(port, Timeout, Cancel);
@@ -93,7 +98,9 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
         return Encoding.UTF8.GetString((await client.Get("/zookeeper/config", Cancel)).Data).Split('\n')[..^1];
     }
 
-    /// <summary>Waits until a server serves clients on a port. Returns its mode.</summary>
+    /// <summary>
+    /// Waits until the server on the given client port is serving, and returns the mode that <c>srvr</c> reports, such as "leader".
+    /// </summary>
     public async Task<string> Serves(int port)
     {
         string? mode = null;
@@ -101,7 +108,7 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
         return mode!;
     }
 
-    /// <summary>Waits until no process listens on a port.</summary>
+    /// <summary>Waits until the given port refuses connections.</summary>
     public Task IsClosed(int port) => Until(async () =>
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

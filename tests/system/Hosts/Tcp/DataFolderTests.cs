@@ -52,7 +52,10 @@ public class DataFolderTests
         Assert.Null(DataFolder.HolderOf(folder["a"]));
     }
 
-    /// <summary>Replacing the directory mimics umount -l, after which the path also leads to an empty directory.</summary>
+    /// <summary>
+    /// Simulates a lazy unmount (<c>umount -l</c>), after which the data directory's path points to an empty directory instead of the one
+    /// that the server locked.
+    /// </summary>
     [Fact]
     public void Writes_fail_if_the_locked_data_directory_has_been_replaced()
     {

@@ -29,7 +29,8 @@ public sealed class DeletedFilesTests : IDisposable
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Other systems only close the file.");
         File.Delete(_folder["file"]);
         var hasReference = false;
-        _file.DangerousAddRef(ref hasReference);   // keeps the descriptor open for the check of its length
+        // Keep the descriptor open, so that the test can still read the file's length after DeletedFiles has disposed the handle.
+        _file.DangerousAddRef(ref hasReference);
         var path = SafePaths.NameOf(_file);
         _deleted.Add(_file);
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));

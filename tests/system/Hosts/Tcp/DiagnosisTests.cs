@@ -6,7 +6,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The status names the mistakes that keep three servers from becoming an ensemble.</summary>
+/// <summary>
+/// Tests that status output and startup errors identify configuration mistakes, such as those that keep servers from forming a cluster.
+/// </summary>
 public sealed class DiagnosisTests : IDisposable
 {
     private readonly TempFolder _folder = new();

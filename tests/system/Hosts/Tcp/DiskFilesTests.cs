@@ -189,7 +189,9 @@ public sealed class DiskFilesTests : IDisposable
         {
             using var files = new DiskFiles(_folder.Path, logFolder.FullName, 1 << 20, TimeSpan.MaxValue, NullLogger.Instance);
             var snapshot = new DiskFile(DiskFileKind.Snapshot, 1);
-            Assert.Equal(DiskOutcome.Done, files.Write(snapshot, 1L << 40, ["x"u8.ToArray()]));   // sparse; takes an hour to truncate
+            // This sparse 1 TiB file takes an hour to truncate in steps, so it stays open after its deletion unless something closes it
+            // early.
+            Assert.Equal(DiskOutcome.Done, files.Write(snapshot, 1L << 40, ["x"u8.ToArray()]));
             files.Drop(snapshot);
 
             files.Write(Journal, 0, ["x"u8.ToArray()]);
@@ -235,7 +237,8 @@ public sealed class DiskFilesTests : IDisposable
             using var model = new MemoryStream();
             foreach (var (bytes, place) in writes)
             {
-                model.Position = place == 0 ? 0 : model.Length;   // marks are written to the start of a segment
+                // Mostly append, but sometimes overwrite the start of the segment, as the journal does when it writes a flush mark.
+                model.Position = place == 0 ? 0 : model.Length;
                 var record = new byte[bytes];
                 record.AsSpan().Fill((byte)(place + 1));
                 Assert.Equal(DiskOutcome.Done, _files.Write(Journal, model.Position, [record.AsMemory(0, 1), record.AsMemory(1)]));
@@ -266,7 +269,9 @@ public sealed class DiskFilesTests : IDisposable
             thread.Begin(effects[i], effects.Bytes(effects[i]));
         thread.Submit();
         effects.Clear();
-        thread.Start();   // started late so that it coalesces the writes; separate small writes would be padded with zeros
+        // Start the thread only now, so that it coalesces all queued writes into one. Separate small writes would pad the file with zeros,
+        // which would change the length asserted below.
+        thread.Start();
         thread.Stop();
 
         var completions = new QueuedInput[64];

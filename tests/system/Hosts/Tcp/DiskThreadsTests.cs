@@ -26,7 +26,7 @@ public class DiskThreadsTests
         Assert.All(completions, static completion => Assert.Equal(DiskOutcome.Done, completion.Outcome));
     }
 
-    /// <summary>A disk whose flushes hang until a file of one kind is flushed.</summary>
+    /// <summary>A fake disk on which every flush blocks until a file of the <c>awaited</c> kind is flushed.</summary>
     private sealed class HangingDisk(DiskFileKind awaited) : IDisk
     {
         private readonly ManualResetEventSlim _hasPassed = new();

@@ -7,7 +7,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>An embedded server does not touch the application's process-wide state.</summary>
+/// <summary>Tests that a server embedded in an application does not use or change process-wide state, unless it is asked to.</summary>
 public sealed class EmbeddedServerTests
 {
     [Fact]
@@ -45,7 +45,10 @@ public sealed class EmbeddedServerTests
         });
     }
 
-    /// <summary>Creates its own certificate, because using <see cref="Certificates"/> would install <c>ChainScreen</c>.</summary>
+    /// <summary>
+    /// Starts and stops a server with a TLS port. It creates its own certificate, because the <see cref="Certificates"/> helper would
+    /// itself install <c>ChainScreen</c>, which is what the caller checks for.
+    /// </summary>
     private static async Task StartWithTls(bool screens)
     {
         using var folder = new TempFolder();

@@ -7,10 +7,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Server lines, myid and the settings for members.</summary>
+/// <summary>Tests how the cluster configuration is parsed and validated: <c>server.N</c> lines, myid, and peer settings.</summary>
 public sealed class EnsembleConfigTests : IDisposable
 {
-    /// <summary>The keys that are tested here and not in the table of all keys.</summary>
+    /// <summary>The configuration keys that this class covers, and that the table-driven test of all keys may therefore omit.</summary>
     internal static readonly string[] Keys =
     [
         "dynamicConfigFile", "peerType", "standaloneEnabled", "quorumListenOnAllIPs", "quorate.peerSecret", "quorate.peerSecretFile",
@@ -101,7 +101,8 @@ public sealed class EnsembleConfigTests : IDisposable
             options.Settings.Ensemble);
         Assert.Equal(("127.0.0.1", 2182), (options.Clients!.Host, options.Clients.Port));
         Assert.Equal("peerType=1", options.Settings.ConfLines[^1]);
-        Assert.Equal("peerType=0", options.Settings.CurrentConfLines("follower", default)[^1]);   // after a reconfig
+        // If a reconfig promotes this observer to a follower, conf must report the current role instead of the configured one.
+        Assert.Equal("peerType=0", options.Settings.CurrentConfLines("follower", default)[^1]);
         Assert.True(PeerAddress.TryParse("[::1]:2881:3881", out var address));
         Assert.Equal(("::1", 2881, "[::1]:2881"), (address.Host, address.Port, address.ToString()));
     }
@@ -159,7 +160,8 @@ public sealed class EnsembleConfigTests : IDisposable
         const string Lines = "server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:3:4;2182\n";
         Assert.Equal((null, 2182), (Read(Lines, "2").Clients!.Host, Read(Lines, "2").Clients!.Port));
         Assert.Equal(2182, Read(Lines + "clientPort=2182\n", "2").Clients!.Port);
-        Assert.Null(Read(Lines + "clientPortAddress=0.0.0.0\n", "2").Clients!.Host);   // the same, as the container image sets it
+        // The container image sets clientPortAddress=0.0.0.0, which must not conflict with a server line that gives only a port.
+        Assert.Null(Read(Lines + "clientPortAddress=0.0.0.0\n", "2").Clients!.Host);
         Refuses(Lines + "clientPort=2181\n", "2",
             "zoo.cfg:3: server.2=127.0.0.1:3:4;2182 is not allowed: its client address differs from clientPort");
         Assert.Equal("10.0.0.1:2182", $"{Read(Lines + "clientPortAddress=10.0.0.1\n", "2").Clients}");

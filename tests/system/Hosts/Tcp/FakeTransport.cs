@@ -2,18 +2,20 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A connection whose other side is the test. The test decides how much the socket accepts, and when.</summary>
+/// <summary>
+/// A fake socket that records what is sent. The test controls how many bytes it accepts and when, to simulate backpressure.
+/// </summary>
 internal sealed class FakeTransport : Transport
 {
     private readonly MemoryStream _sent = new();
     private TaskCompletionSource<int>? _room;
 
-    /// <summary>The number of bytes that the socket accepts now.</summary>
+    /// <summary>The free space in the simulated send buffer, in bytes.</summary>
     public int Room { get; set; } = int.MaxValue;
 
     public bool Broken { get; set; }
 
-    /// <summary>What a send throws once the connection is broken.</summary>
+    /// <summary>The exception that sends throw while <c>Broken</c> is set.</summary>
     public Exception Failure { get; set; } = new IOException("broken");
 
     public int Shutdowns { get; private set; }
@@ -22,7 +24,7 @@ internal sealed class FakeTransport : Transport
 
     public bool IsWaiting => _room is not null;
 
-    /// <summary>The result of each receive.</summary>
+    /// <summary>The task that every <c>Receive</c> call returns. The default result, 0, means end of stream.</summary>
     public Task<int> Received { get; set; } = Task.FromResult(0);
 
     public override ValueTask<int> Receive(Memory<byte> buffer) => new(Received);
@@ -54,7 +56,9 @@ internal sealed class FakeTransport : Transport
     {
     }
 
-    /// <summary>Lets the other side read, so that the socket accepts more bytes.</summary>
+    /// <summary>
+    /// Simulates the peer reading: sets the free send buffer space to <paramref name="bytes"/>, and resumes the blocked send.
+    /// </summary>
     public void MakeRoom(int bytes)
     {
         var room = _room!;

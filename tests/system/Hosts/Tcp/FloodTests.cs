@@ -5,7 +5,9 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Many bad clients at once. Their cost is limited, and other clients are served.</summary>
+/// <summary>
+/// Tests that many misbehaving clients cost the server a bounded amount of memory, and that it keeps serving other clients.
+/// </summary>
 [Slow]
 [Collection("alone")]
 public sealed class FloodTests : IDisposable
@@ -18,7 +20,10 @@ public sealed class FloodTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>The memory for each bad client: unsent replies, unprocessed requests, and a few replies in the read window.</summary>
+    /// <summary>
+    /// The bound covers all that the server holds for a client that does not read: its unsent replies, its unprocessed requests, and the
+    /// few further replies that flow control allows.
+    /// </summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]
@@ -31,7 +36,7 @@ public sealed class FloodTests : IDisposable
         using var good = await RawClient.Connect(server.Port, 30_000, Cancel);
         await good.Create("/big", new byte[BigBytes], 0, Cancel);
         var first = behindAWrite ? new JuteBytes().Int(1000).Int(2).Text("/none").Int(-1).ToFrame() : null;
-        // The server's own buffers reach their size before the measurement.
+        // Warm up with one such client, so that the one-time growth of the server's shared buffers is not measured.
         using (var one = await NonReadingClient.Ask(server.Port, "/big", Cancel, eager, first: first))
             await Busy(good);
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -67,7 +72,7 @@ public sealed class FloodTests : IDisposable
             stalled.Dispose();
             Assert.Equal(0, (await good.Exists("/", Cancel)).Error);
         }
-        // Wait until cons lists only two connections: the good client's and its own.
+        // Wait until the cons command lists only two connections: the well-behaved client's, and the one that sent cons.
         for (var begun = Environment.TickCount64;
             await Word(server.Port, "cons") is var listed && listed.TrimEnd().Count(c => c == '\n') > 1;)
         {
@@ -85,7 +90,9 @@ public sealed class FloodTests : IDisposable
         }
     }
 
-    /// <summary>Waits until the server stops reading from all clients.</summary>
+    /// <summary>
+    /// Waits until none of the given clients can send any more, which shows that the server has stopped reading from them.
+    /// </summary>
     private static async Task Quiet(List<NonReadingClient> clients)
     {
         long before, now = -1;

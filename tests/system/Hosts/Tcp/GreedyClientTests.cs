@@ -5,7 +5,8 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Clients that request more than they read. The test measures the memory of the whole process, so no other test runs at the same time.
+/// Tests clients that send requests faster than they read the replies. The tests measure the memory of the whole process, so they run
+/// alone.
 /// </summary>
 [Slow]
 [Collection("alone")]
@@ -80,7 +81,8 @@ public sealed class GreedyClientTests : IDisposable
         foreach (var socket in greedy)
             await socket.SendAsync(requests, Cancel);
 
-        // All replies would take six times 900 MB. The server creates only a few of them and disconnects clients that do not read.
+        // Buffering every reply would take 900 MB for each of the six clients. The server must build only a few replies, and keep serving
+        // the other client.
         for (var i = 0; i < 100; i++)
             Assert.Equal(0, (await other.Exists("/big", Cancel)).Error);
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true), 0, 1L << 30);

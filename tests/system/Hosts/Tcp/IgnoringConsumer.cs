@@ -2,7 +2,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A stand-in for the kernel thread that accepts inline batches and discards their inputs.</summary>
+/// <summary>A stand-in for the kernel that lets a mailbox process inputs inline, on the sender's thread, and discards them.</summary>
 internal sealed class IgnoringConsumer : IInlineConsumer<QueuedInput>
 {
     public bool Process(ReadOnlySpan<QueuedInput> items) => true;

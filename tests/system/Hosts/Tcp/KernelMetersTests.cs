@@ -30,7 +30,8 @@ public sealed class KernelMetersTests : IDisposable
     }
 
     /// <summary>
-    /// A past deadline would make the kernel thread spin. The simulator has no meters, so its spin check cannot catch this.
+    /// If the next time to publish metrics stayed in the past, the kernel thread would busy-loop. The simulator detects busy loops, but it
+    /// runs without these meters and so cannot catch this one.
     /// </summary>
     [Fact]
     public void A_server_that_waits_for_its_disk_leaves_no_deadline_in_the_past()
@@ -43,13 +44,16 @@ public sealed class KernelMetersTests : IDisposable
     }
 
     /// <summary>
-    /// The exceptions are constant zeros that ZooKeeper's tools expect, and metrics that another instrument already covers.
+    /// The metrics listed at the end of the test have no instrument. They are either constant zeros that exist only for ZooKeeper's tools,
+    /// or already covered by another instrument.
     /// </summary>
     [Fact]
     public void Each_metric_has_its_own_instrument()
     {
         using var meters = new KernelMeters();
-        var hostMeter = HostMeters.Connections.Meter;   // first use creates instruments, which must not happen during enumeration
+        // Initialize HostMeters now. Its first use creates instruments, which would otherwise modify the list below while it is being
+        // enumerated.
+        var hostMeter = HostMeters.Connections.Meter;
         var instruments = new List<Instrument>();
         using var listener = new MeterListener
         {
@@ -75,7 +79,7 @@ public sealed class KernelMetersTests : IDisposable
             Metrics.All.Where(static metric => metric.Instrument is null).Select(static metric => metric.Name));
     }
 
-    /// <summary>The largest value of an instrument, over all servers that this process has.</summary>
+    /// <summary>Returns the largest current value of the named instrument among all servers in this process.</summary>
     private static long Measured(string name)
     {
         var largest = 0L;

@@ -5,7 +5,10 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Real sockets that share four large receive buffers, in virtual time.</summary>
+/// <summary>
+/// Tests how the server decides which client sockets get one of a limited number of large receive buffers (four here). The sockets are
+/// real, and time is simulated.
+/// </summary>
 public sealed class LargeReceiveBuffersTests : IDisposable
 {
     private const int Much = LargeReceiveBuffers.BusyBytes, Little = 5000, Ethernet = 1460, Jumbo = 8960, Loopback = 32_000;
@@ -86,7 +89,9 @@ public sealed class LargeReceiveBuffersTests : IDisposable
         Assert.Contains(3, Large);
     }
 
-    /// <summary>Connects clients, each of which sends a little.</summary>
+    /// <summary>
+    /// Connects clients with the given TCP maximum segment size, and records a small receive for each, so that it asks for a large buffer.
+    /// </summary>
     private void Connect(int count, int segmentBytes)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

@@ -3,14 +3,18 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The rule for idle and silent links, without sockets or a clock.</summary>
+/// <summary>
+/// Tests the keep-alive rule for peer connections, which pings when nothing was sent and closes when nothing was received. No sockets or
+/// clocks are involved.
+/// </summary>
 public sealed class LinkKeepAliveTests
 {
     private const int ChecksToPing = 10 / PeerOptions.KeepAliveCheckSeconds;
     private const int ChecksToClose = 30 / PeerOptions.KeepAliveCheckSeconds;
 
     /// <summary>
-    /// Generates runs of identical intervals, because independently drawn intervals would rarely add up to a long silence.
+    /// Generates link activity, one element per keep-alive check interval. Each element is repeated up to 20 times, because independent
+    /// random elements would rarely form a silence long enough to close the link.
     /// </summary>
     private static readonly Gen<Interval[]> Histories = Gen.Select(
             Gen.Bool, Gen.Bool, Gen.Bool, Gen.Int[1, 20],
@@ -46,7 +50,9 @@ public sealed class LinkKeepAliveTests
         Assert.DoesNotContain(KeepAliveAction.Close, ActionsFor(own));
     });
 
-    /// <summary>Returns the action after each interval, until the link is closed.</summary>
+    /// <summary>
+    /// Feeds the given activity to a <c>LinkKeepAlive</c>, and returns its decision after each interval, up to the first <c>Close</c>.
+    /// </summary>
     private static IEnumerable<KeepAliveAction> ActionsFor(IEnumerable<Interval> history)
     {
         var keepAlive = new LinkKeepAlive();

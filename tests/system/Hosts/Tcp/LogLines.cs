@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Keeps all lines of a log.</summary>
+/// <summary>A logger that stores every line in memory, so that tests can wait for and inspect messages.</summary>
 internal sealed class LogLines : ILogger
 {
     private readonly ConcurrentQueue<string> _lines = new();
@@ -25,12 +25,14 @@ internal sealed class LogLines : ILogger
         _lines.Enqueue(line);
     }
 
-    /// <summary>Waits for a line that contains a text. If there is none, the error contains all lines.</summary>
+    /// <summary>
+    /// Waits for a logged line that contains <paramref name="words"/>, and returns it. After 60 s, fails with the whole log in the message.
+    /// </summary>
     public Task<string> Has(string words, CancellationToken cancel) => OneHas([this], words, cancel);
 
     /// <summary>
-    /// Waits until any of the logs has a line with the text. It uses a single loop, because per-log tasks would keep polling after the test
-    /// and disturb the allocation counts of later tests.
+    /// Waits until any of the given logs has a line that contains <paramref name="words"/>. One loop polls all logs: with a task per log,
+    /// the other tasks would keep polling after the test, and disturb later tests that count allocations.
     /// </summary>
     public static async Task<string> OneHas(LogLines[] logs, string words, CancellationToken cancel)
     {

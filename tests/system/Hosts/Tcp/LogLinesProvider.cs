@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Collects the lines of all loggers in the same list.</summary>
+/// <summary>A logger provider that sends every category to the given <c>LogLines</c>.</summary>
 internal sealed class LogLinesProvider(LogLines lines) : ILoggerProvider
 {
     public ILogger CreateLogger(string categoryName) => lines;

@@ -4,7 +4,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>How much memory a connection to a closed cluster may use before and just after it authenticates.</summary>
+/// <summary>
+/// Tests how much memory a connection may use before and just after it logs in, on a server that requires authentication.
+/// </summary>
 public sealed class LoginMemoryTests : IDisposable
 {
     private const int Create = 1, Auth = 100, Sasl = 102;
@@ -43,13 +45,14 @@ public sealed class LoginMemoryTests : IDisposable
         await using var server = await Start();
         var client = await Open(server, [.. Connect, .. LargestTicket, .. Login, .. LargeWrite]);
         await Skip(client, ConnectResponseBytes);
-        await Skip(client, ReplyHeaderBytes + sizeof(int));   // a null token, since this server has no SASL
+        await Skip(client, ReplyHeaderBytes + sizeof(int));   // the SASL reply, whose token is null because SASL is not configured
         await AssertLoginAndWriteSucceed(client);
     }
 
     /// <summary>
-    /// The unauthenticated frames and the write would all fit into the overall budget. The write is the oldest incomplete request, but must
-    /// not be evicted.
+    /// An authenticated client leaves a large write incomplete, and then unauthenticated clients send incomplete logins. All of these fit
+    /// into the overall memory budget, so only the smaller login budget overflows. The write must survive, although it is the oldest
+    /// incomplete request.
     /// </summary>
     [Fact]
     public async Task Incomplete_logins_have_a_small_budget_and_evict_only_each_other()
@@ -83,7 +86,7 @@ public sealed class LoginMemoryTests : IDisposable
         Settings = options.Settings with { RequiresVerifiedIdentity = true, SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" },
     }, _log);
 
-    /// <summary>Connects, and sends bytes until the server closes the connection.</summary>
+    /// <summary>Connects and sends the given bytes, ignoring the error if the server closes the connection first.</summary>
     private async Task<Socket> Open(RunningServer server, byte[] bytes)
     {
         var socket = await QuorateServerTests.Dial(server.Port);
@@ -95,7 +98,7 @@ public sealed class LoginMemoryTests : IDisposable
         }
         catch (IOException)
         {
-            // The server has closed the connection and logged the reason.
+            // Expected if the server rejects the connection. The caller checks the reason in the log.
         }
         return socket;
     }

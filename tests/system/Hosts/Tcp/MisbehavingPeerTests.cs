@@ -9,8 +9,8 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Complete members over TCP with a faulty member, which sends invalid frames or a wrong identity. The log names it, and the others
-/// continue.
+/// Tests a real TCP cluster in which one member sends invalid frames, belongs to another cluster, or has different server lines. The other
+/// members must name it in their logs and keep running.
 /// </summary>
 public sealed class MisbehavingPeerTests : IAsyncDisposable
 {
@@ -98,7 +98,9 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         Assert.All(_logs.Values, log => Assert.DoesNotContain(
             log.All, line => line.StartsWith("Error", StringComparison.Ordinal) || line.StartsWith("Critical", StringComparison.Ordinal)));
 
-    /// <summary>Corrupts a frame at random.</summary>
+    /// <summary>
+    /// Returns a corrupted copy of the given frame: with a flipped bit, truncated, extended by a byte, or replaced by random bytes.
+    /// </summary>
     private static byte[] Corrupted(byte[] frame, Random random)
     {
         var bytes = (byte[])frame.Clone();
@@ -126,7 +128,7 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         return bytes;
     }
 
-    /// <summary>Reads the first frame of a link.</summary>
+    /// <summary>Reads the next peer frame from the given socket, skipping empty keep-alive frames.</summary>
     private static async Task<byte[]> Frame(Socket socket)
     {
         var head = new byte[PeerFrames.HeadLength];
@@ -146,7 +148,10 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Writes on the first of some members and waits until all of them have the value.</summary>
+    /// <summary>
+    /// Creates a znode through the first of the given members, and asserts that all of them see it. With no members given, uses all running
+    /// ones.
+    /// </summary>
     private async Task Write(string path, params int[] members)
     {
         if (members.Length == 0)

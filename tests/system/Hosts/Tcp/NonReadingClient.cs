@@ -3,7 +3,9 @@ using System.Net.Sockets;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A client that requests the same znode for as long as the server accepts requests, and reads no replies.</summary>
+/// <summary>
+/// A misbehaving client that sends getData requests for one znode as fast as the server accepts them, and never reads the replies.
+/// </summary>
 internal sealed class NonReadingClient : IDisposable
 {
     private const int GetData = 4;
@@ -15,7 +17,7 @@ internal sealed class NonReadingClient : IDisposable
     {
     }
 
-    /// <summary>The number of bytes that the server or the system has accepted.</summary>
+    /// <summary>The number of request bytes sent so far, including those still in socket buffers.</summary>
     public long Sent => Interlocked.Read(ref _sent);
 
     /// <summary>Completes when the connection has ended.</summary>
@@ -24,7 +26,8 @@ internal sealed class NonReadingClient : IDisposable
     public EndPoint Local => _socket.LocalEndPoint!;
 
     /// <summary>
-    /// Opens a session and sends requests. An eager client does not wait for the session. The first request can be a write.
+    /// Opens a session, and starts sending getData requests for <paramref name="path"/>. If <paramref name="eager"/> is set, it does not
+    /// wait for the connect response. <paramref name="first"/> is an optional request, such as a write, that is sent before the reads.
     /// </summary>
     public static async Task<NonReadingClient> Ask(
         int port, string path, CancellationToken cancel, bool eager = false, int timeout = 30_000, byte[]? first = null)

@@ -9,7 +9,10 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A server as run by the container image, the systemd unit or a pod. hosts/deploy/check runs the real image and unit.</summary>
+/// <summary>
+/// Tests the server's configuration and startup checks in the environments that the container image, the systemd unit and Kubernetes
+/// provide. The real image and unit are tested by hosts/deploy/check.
+/// </summary>
 public sealed class PackagedServerTests : IDisposable
 {
     private const string Refused = "is not allowed", Warned = "not on a volume";

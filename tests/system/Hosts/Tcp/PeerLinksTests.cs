@@ -6,7 +6,9 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Links between members over real sockets, without kernels.</summary>
+/// <summary>
+/// Tests the connections between members (links) over real sockets. Only the network layer runs, without Raft or the rest of the server.
+/// </summary>
 public sealed class PeerLinksTests : IDisposable
 {
     private readonly List<IDisposable> _owned = [];
@@ -147,7 +149,7 @@ public sealed class PeerLinksTests : IDisposable
         one.Send(two, [9]);
         while (two.Of(one)[^1].Bytes is not [9])
             await Task.Delay(5, Cancel);
-        // The counter may change shortly after the frame has arrived.
+        // Poll, because the sender may update its count of unsent bytes only after the receiver already has the frame.
         Assert.True(SpinWait.SpinUntil(() => one.UnsentBytes(two) == 0, TimeSpan.FromSeconds(60)));
     }
 
@@ -353,7 +355,7 @@ public sealed class PeerLinksTests : IDisposable
         }
         catch (SocketException)
         {
-            // The connection was reset, because the other side had not read everything.
+            // A reset counts as a close. It happens when the other side closes with unread data.
         }
     }
 

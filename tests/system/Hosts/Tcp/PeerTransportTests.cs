@@ -5,7 +5,9 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Peer transports over real sockets. The test plays the kernel thread and runs the poll rounds itself.</summary>
+/// <summary>
+/// Tests <c>PeerTransport</c> over real sockets. Each test calls the epoll-based poller itself, in place of the server's kernel thread.
+/// </summary>
 public sealed class PeerTransportTests : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -93,7 +95,10 @@ public sealed class PeerTransportTests : IDisposable
         Assert.True(Transport.IsEnd((await Record.ExceptionAsync(() => sending.WaitAsync(Cancel)))!));
     }
 
-    /// <summary>Relies on Linux reusing the lowest free descriptor. A concurrent test may get it first, hence the repetitions.</summary>
+    /// <summary>
+    /// Linux reuses the lowest free file descriptor, so the second connection normally gets the descriptor that was just closed. A
+    /// concurrent test may take it first, so the scenario is repeated.
+    /// </summary>
     [Fact]
     public async Task A_close_during_a_receive_does_not_disturb_the_next_owner_of_the_descriptor()
     {
@@ -137,7 +142,7 @@ public sealed class PeerTransportTests : IDisposable
         Assert.Equal(SocketError.ConnectionRefused, failure.SocketErrorCode);
     }
 
-    /// <summary>Counts the epoll instances of this process that watch a socket.</summary>
+    /// <summary>Counts the epoll instances in this process with which the given socket is registered.</summary>
     private static int CountEpollsWith(Socket socket)
     {
         var name = new FileInfo($"/proc/self/fd/{socket.SafeHandle.DangerousGetHandle()}").LinkTarget!;

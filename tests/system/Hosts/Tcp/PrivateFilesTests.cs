@@ -4,7 +4,9 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Only the owner can read the data, and the log names secrets that other users can read.</summary>
+/// <summary>
+/// Tests that the server makes its data files accessible only to their owner, and warns about secrets that other users can read.
+/// </summary>
 public sealed class PrivateFilesTests : IDisposable
 {
     private const UnixFileMode Others = (UnixFileMode)0b111_111;
@@ -125,8 +127,9 @@ public sealed class PrivateFilesTests : IDisposable
         foreach (var file in (string[])[journal, "quorate.journal-id"])
             File.Copy(_folder[$"logs/{file}"], _folder[$"other/{file}"]);
         new DataFolder(data, other).Dispose();
-        Assert.Throws<StartRefusedException>(() => new DataFolder(data, logs));   // this copy is outdated from now on
-        Directory.Delete(other, recursive: true);                                  // as if the device were not mounted
+        // The data directory now uses the journal in "other", so the original in "logs" is stale and must be rejected.
+        Assert.Throws<StartRefusedException>(() => new DataFolder(data, logs));
+        Directory.Delete(other, recursive: true);                                  // simulates an unmounted journal volume
         Assert.Throws<StartRefusedException>(() => new DataFolder(data, data));
         var lost = Assert.Throws<StartRefusedException>(() => new DataFolder(data, other));
         Assert.Contains($"no longer in {other}. Mount", lost.Message, StringComparison.Ordinal);

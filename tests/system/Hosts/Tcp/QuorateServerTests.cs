@@ -13,7 +13,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The complete server, with real sockets and files.</summary>
+/// <summary>Tests the complete server in this process, with real sockets and files.</summary>
 public sealed class QuorateServerTests : IDisposable
 {
     private const int WhoAmI = 107;
@@ -139,7 +139,10 @@ public sealed class QuorateServerTests : IDisposable
         Assert.StartsWith("Port 2182 is set twice: for the peer port of server.2 and for ", refusal.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The configuration check can hang in practice: it resolves new host names, and each dead name server costs 10 s.</summary>
+    /// <summary>
+    /// A status request rereads the configuration to check whether a restart would succeed. That check can hang, because it resolves new
+    /// host names and each unresponsive name server adds 10 s.
+    /// </summary>
     [Slow]
     [Fact(Timeout = 120_000)]
     public async Task The_status_does_not_wait_for_a_check_of_the_configuration_that_hangs()
@@ -153,7 +156,8 @@ public sealed class QuorateServerTests : IDisposable
         await server.Server.Operators!.Status().WaitAsync(cancel);
         var status = await server.Server.Operators!.Status().WaitAsync(cancel);
         answer.SetException(new IOException());
-        Assert.Equal(1, checks);   // each additional check would block another thread
+        // The second status request must not start another configuration check, which would block one more thread.
+        Assert.Equal(1, checks);
         Assert.Contains(status.Problems, static it => it.Is(ProblemKinds.RestartUnchecked));
     }
 
@@ -259,7 +263,7 @@ public sealed class QuorateServerTests : IDisposable
         ];
         await socket.SendAsync(bytes, Cancel);
         socket.Dispose();
-        // If the session only expired, its znode would remain for forty seconds.
+        // If the server dropped the closeSession, the ephemeral would remain until the session expires after 40 s, so allow only 30 s.
         var begun = Environment.TickCount64;
         while ((await watcher.Exists("/trace", Cancel)).Error != 0 || (await watcher.Exists("/mine", Cancel)).Error == 0)
             Assert.True(Environment.TickCount64 - begun < 30_000);

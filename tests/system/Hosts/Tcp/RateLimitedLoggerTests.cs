@@ -6,7 +6,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Clients cannot fill the log.</summary>
+/// <summary>Tests that log messages triggered by clients are rate-limited, so that clients cannot flood the server's log.</summary>
 [Slow]
 public sealed class RateLimitedLoggerTests
 {
@@ -20,7 +20,7 @@ public sealed class RateLimitedLoggerTests
         for (var id = 1; id <= 5000; id++)
             trace.SessionConnected(new(id), "10.0.0.1:1"u8, 8000);
         trace.Log(Kernel.LogSeverity.Warning, subject: 1, "refused");
-        Assert.InRange(lines.All.Length, 601, 1202);   // the loop may reach into a second interval
+        Assert.InRange(lines.All.Length, 601, 1202);   // The loop may span two rate limit intervals, so allow up to twice the lines of one.
         Assert.Contains("Warning: refused", lines.All);
         trace.SessionDisconnected(new(0xabc), "10.0.0.2:2"u8, hasWritten: true);
         Assert.Contains("Information: Session 0xabc is no longer connected from 10.0.0.2:2.", lines.All);
@@ -30,7 +30,8 @@ public sealed class RateLimitedLoggerTests
     public async Task A_few_lines_are_logged_and_the_rest_is_counted()
     {
         var lines = new LogLines();
-        var interval = TimeSpan.FromSeconds(2);   // each burst must fit into one interval, even on a busy machine
+        // Long enough that each burst of lines below falls within one rate limit interval, even on a busy machine.
+        var interval = TimeSpan.FromSeconds(2);
         var limited = new RateLimitedLogger(lines, linesMax: 2, interval);
         foreach (var line in Enumerable.Range(0, 10).Select(static i => $"line {i}"))
             HostLog.Message(limited, LogLevel.Information, line);
@@ -45,7 +46,10 @@ public sealed class RateLimitedLoggerTests
         await lines.Has("Error: Suppressed 2 more connection messages", Cancel);
     }
 
-    /// <summary>Connections that the host refuses, connections with invalid frames, and sessions that the kernel refuses.</summary>
+    /// <summary>
+    /// The three cases are a connection over the per-address limit, an invalid frame length, and a first frame that is not a valid connect
+    /// request.
+    /// </summary>
     [Theory]
     [InlineData(0, "")]
     [InlineData(60, "GET / HTTP/1.1\r\n\r\n")]
@@ -70,7 +74,7 @@ public sealed class RateLimitedLoggerTests
             }
             catch (IOException)
             {
-                // The server refused the connection before the client sent anything.
+                // Expected: the server may reset a connection that it rejects.
             }
         }
         await log.Has("more connection messages", Cancel);

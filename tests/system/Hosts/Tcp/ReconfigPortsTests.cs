@@ -8,7 +8,8 @@ using Quorate.Tests.EndToEnd.Processes;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// A reconfig changes the ports of a running server. The new ports survive a restart, even if zoo.cfg still lists the old ones.
+/// Tests that a reconfig changes the ports of a running server, and that the new ports survive a restart even if zoo.cfg still lists the
+/// old ones.
 /// </summary>
 [Slow]
 public sealed class ReconfigPortsTests : IAsyncDisposable
@@ -102,7 +103,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Stop(id);
         var others = ((int[])[1, 2, 3]).Where(other => other != id).ToArray();
         var ports = Enumerable.Range(0, 4).Select(_ => ServerProcess.FreePort()).ToArray();
-        // One of the other members has moved, and this member's port has changed.
+        // While the member is down, change both of its ports, and the peer port of one other member.
         Assert.Equal(0, await _members.Change(
             _members.Clients[others[0]],
             _members.Line(id, peers: ports[0], clients: ports[1]), _members.Line(others[id == 1 ? 1 : 0], peers: ports[2])));
@@ -192,7 +193,8 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Stop(3);
         using (var taken = new TcpListener(IPAddress.Loopback, port))
         {
-            // A child process forked by another test holds a copy of the closed socket until it calls exec.
+            // Retry the bind: a child process forked by another test may still hold the stopped member's listening socket until it calls
+            // exec.
             while (Record.Exception(taken.Start) is SocketException)
                 await Task.Delay(20, TestContext.Current.CancellationToken);
             await _members.Start(3);

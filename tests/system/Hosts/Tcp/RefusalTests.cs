@@ -4,7 +4,10 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>For each connection that the server closes, the log has one line with the reason. Other connections are not affected.</summary>
+/// <summary>
+/// Tests that the server logs exactly one line with the reason when it closes a misbehaving connection, and keeps serving other
+/// connections.
+/// </summary>
 public sealed class RefusalTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -70,7 +73,7 @@ public sealed class RefusalTests : IDisposable
                 Assert.Null(await RejectedConnections.Ask(server.Port, Cancel));
         int? counted;
         while ((counted = await RejectedConnections.Ask(server.Port, Cancel)) is null)
-            refused++;   // the server has not seen the end of the first connection yet
+            refused++;   // rejected too, because the server has not yet noticed that the first client disconnected
         Assert.Equal(refused, counted);
     }
 
@@ -98,7 +101,8 @@ public sealed class RefusalTests : IDisposable
             Settings = options.Settings with
             {
                 MinSessionTimeout = TimeSpan.FromSeconds(2),
-                MaxSessionTimeout = TimeSpan.FromSeconds(4),   // the session of a paused connection is kept alive this long
+                // The server keeps a session alive for up to this long while it has paused the connection, so keep it short.
+                MaxSessionTimeout = TimeSpan.FromSeconds(4),
                 HeartbeatInterval = TimeSpan.FromMilliseconds(50),
             },
         }, _log);
@@ -113,7 +117,8 @@ public sealed class RefusalTests : IDisposable
     }
 
     /// <summary>
-    /// Sends bytes, and expects the end of the connection, a line with the reason, and that another client is still served.
+    /// Sends the given bytes on <paramref name="bad"/>. Asserts that the server closes that connection, logs one line that contains
+    /// <paramref name="why"/>, and still serves another client.
     /// </summary>
     private async Task EndsWith(int port, Socket bad, byte[] bytes, string why)
     {
@@ -140,7 +145,7 @@ public sealed class RefusalTests : IDisposable
         }
         catch (SocketException)
         {
-            // A reset connection has also ended.
+            // A reset also means that the server has closed the connection.
         }
     }
 

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>The metric connection_rejected of a running server.</summary>
+/// <summary>Reads a running server's <c>zk_connection_rejected</c> metric.</summary>
 internal static class RejectedConnections
 {
     private const string Key = "zk_connection_rejected\t";
@@ -24,7 +24,7 @@ internal static class RejectedConnections
         }
         catch (IOException)
         {
-            // A socket that is closed with unread bytes resets the connection.
+            // The server rejected this connection. It closed the socket without reading "mntr", which causes a TCP reset.
         }
         return null;
     }

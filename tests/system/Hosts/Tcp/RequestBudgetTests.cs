@@ -3,7 +3,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Which connections are closed at the limit for incomplete requests.</summary>
+/// <summary>Tests which connections are evicted when partially received requests exceed their shared memory budget.</summary>
 public sealed class RequestBudgetTests
 {
     private readonly RequestBudget _budget = new(max: 100);

@@ -7,7 +7,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A server in the generic host, in this process, on a free port.</summary>
+/// <summary>A test harness that runs a real server in this process, in a .NET generic host, on a free port.</summary>
 internal sealed class RunningServer : IAsyncDisposable
 {
     private readonly IHost _host;
@@ -18,12 +18,14 @@ internal sealed class RunningServer : IAsyncDisposable
 
     public int Port => Server.Endpoints[0].Port;
 
-    /// <summary>The HTTP ports for operators.</summary>
+    /// <summary>The admin and metrics HTTP ports that the server has opened.</summary>
     public IReadOnlyList<HttpPort> Http => _host.Services.GetRequiredService<HttpPorts>().Open;
 
     public int SecurePort => Server.Endpoints[^1].Port;
 
-    /// <summary>Starts a server with a data folder. Tests can change its other options.</summary>
+    /// <summary>
+    /// Starts a server with <paramref name="folder"/> as its data directory. <paramref name="change"/> can modify the default options.
+    /// </summary>
     public static async Task<RunningServer> Start(
         string folder, CancellationToken cancel, Func<ServerOptions, ServerOptions>? change = null, LogLines? log = null)
     {

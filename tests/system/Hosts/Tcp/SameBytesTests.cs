@@ -6,7 +6,9 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A client receives the same bytes from all hosts, except for random values and times.</summary>
+/// <summary>
+/// Tests that the in-memory server and the TCP server send a client identical bytes, apart from random values and timestamps.
+/// </summary>
 public sealed class SameBytesTests : IDisposable
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
@@ -32,7 +34,7 @@ public sealed class SameBytesTests : IDisposable
         conversation.Send(a, 1, RequestFrames.Connect(timeout: 30_000));
         conversation.Send(b, 1, RequestFrames.Connect(timeout: 30_000, readOnly: null));
 
-        // Writes and reads in one segment, then a watch event in between.
+        // Pipelined writes and reads in a single send, then a pipeline whose replies are interleaved with a watch event.
         conversation.Send(a, 6,
             RequestFrames.Create(1, "/a", "0"), RequestFrames.Read(2, OpCode.GetData, "/a"), RequestFrames.SetData(3, "/a", "1"),
             RequestFrames.Read(4, OpCode.GetData, "/a"),
@@ -40,7 +42,7 @@ public sealed class SameBytesTests : IDisposable
         conversation.Send(a, 4, RequestFrames.Create(7, "/b", "x"), RequestFrames.Read(8, OpCode.GetData, "/b", watch: true),
             RequestFrames.SetData(9, "/b", "y"));
 
-        // Events of another client, and operations that it may not carry out.
+        // Client b receives watch events for a write by client a, and is denied access to a znode that a has protected with an ACL.
         conversation.Send(
             b, 2, RequestFrames.Read(1, OpCode.Exists, "/e", watch: true), RequestFrames.Read(2, OpCode.GetChildren2, "/", watch: true));
         conversation.Send(a, 1, RequestFrames.Create(10, "/e", "", flags: 1));
@@ -51,7 +53,7 @@ public sealed class SameBytesTests : IDisposable
             RequestFrames.Path(12, OpCode.GetAcl, "/mine"));
         conversation.Send(b, 2, RequestFrames.Read(3, OpCode.GetData, "/mine"), RequestFrames.Path(4, OpCode.WhoAmI, ""));
 
-        // Sequential znodes, multis that succeed and fail, all errors, sync and ping.
+        // Sequential znodes, a successful and a failing multi, requests that fail with various errors, sync and ping.
         conversation.Send(a, 3, RequestFrames.Create(13, "/s-", "", flags: 2),
             RequestFrames.Request(14, OpCode.Create2, SequentialWithoutData), RequestFrames.Create(15, "/b", ""));
         conversation.Send(a, 2,
@@ -68,7 +70,7 @@ public sealed class SameBytesTests : IDisposable
         conversation.Send(
             a, 2, RequestFrames.Path(26, OpCode.GetEphemerals, "/"), RequestFrames.Path(27, OpCode.GetAllChildrenNumber, "/"));
 
-        // The session moves to another connection and ends, and its ephemerals are deleted.
+        // Client a's session moves to a new connection and is closed there. Client b sees its ephemeral being deleted.
         var again = conversation.Open();
         conversation.Send(again, 1, RequestFrames.Connect(conversation.Session, conversation.Password, 30_000));
         conversation.End(a);
@@ -99,7 +101,10 @@ public sealed class SameBytesTests : IDisposable
     private static byte[] Multi(int xid, params (OpCode Op, Action<JuteWriter> Record)[] operations) =>
         RequestFrames.Request(xid, OpCode.Multi, w => MultiOperations.Write(w, operations));
 
-    /// <summary>Several connections and the bytes that they received, with random values and times masked.</summary>
+    /// <summary>
+    /// Records the bytes that several connections receive. Passwords, timestamps, zxids and session ids are masked, so that two recordings
+    /// can be compared.
+    /// </summary>
     private sealed class RecordedConversation(ITranscriptTarget target)
     {
         private const int PasswordAt = 24;
@@ -157,7 +162,8 @@ public sealed class SameBytesTests : IDisposable
             for (var at = 0; at + 8 <= bytes.Length; at++)
                 if (Math.Abs(BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(at)) - now) < 600_000)
                     bytes.AsSpan(at, 8).Fill(0xcc);
-            // Zxids and session ids begin with the term and the counter of the new ensemble, which depend on the clock.
+            // A new cluster derives its first zxid and session id from the clock, so they differ between runs. Replace each with its offset
+            // from the first session id.
             for (var at = 0; at + 8 <= bytes.Length; at++)
                 if (BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(at)) - Session is > -10 and < 1000 and var after)
                     BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(at), after);

@@ -2,7 +2,10 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>What quorate chaos derives from fault-free runs: the fault plans, and the state that must be restored after a fault.</summary>
+/// <summary>
+/// Tests what <c>quorate chaos</c> learns from fault-free runs of a program: which faults to inject, and which ephemerals and watches the
+/// program must restore after a fault.
+/// </summary>
 public sealed class BaselineTests
 {
     private static readonly Ephemeral OfFirst = new("/members/a", 1, Instance: 1), OfSecond = new("/members/b", 2, Instance: 2);
@@ -151,7 +154,10 @@ public sealed class BaselineTests
         Assert.Empty(Record(run, [], []).SpentWatches());
     }
 
-    /// <summary>Adds a stage in which instance 2 takes a lock every 5 s, and returns its samples.</summary>
+    /// <summary>
+    /// Extends the given run by a stage in which instance 2 takes a lock every 5 s. Returns empty state samples that mark the start and the
+    /// end of that stage.
+    /// </summary>
     private static Sample[] Stage(Timeline run, int turns, int idleSeconds = 1)
     {
         var began = run.Now;
@@ -165,12 +171,17 @@ public sealed class BaselineTests
     private static IEnumerable<string> Expected(Baseline baseline, params int[] instances) =>
         baseline.Expect(instances).Least.Select(static least => least.Key.Describe(least.Value));
 
-    /// <summary>Returns a run whose first stage spans all its events.</summary>
+    /// <summary>
+    /// Builds a fault-free run with the given ephemerals before and after the handover. All events of the given timeline fall before the
+    /// handover.
+    /// </summary>
     private static CleanRun Record(Timeline run, Ephemeral[] atFirst, Ephemeral[] afterHandover, params (int, PathWatch)[] watches) => new(
         run.Events,
         [[new(default, atFirst, watches), new(run.Now, atFirst, watches)], [new(run.Now * 2, afterHandover, watches)]]);
 
-    /// <summary>Returns a run without watches, whose ephemerals change during the first stage.</summary>
+    /// <summary>
+    /// Builds a fault-free run without watches, from the ephemerals that exist at its start, just before the handover and after it.
+    /// </summary>
     private static CleanRun RecordSamples(Timeline run, Ephemeral[] atFirst, Ephemeral[] beforeHandover, Ephemeral[] afterHandover) => new(
         run.Events, [[new(default, atFirst, []), new(run.Now, beforeHandover, [])], [new(run.Now * 2, afterHandover, [])]]);
 }

@@ -2,7 +2,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The event timeline (story) that quorate chaos prints for a finding.</summary>
+/// <summary>Tests the story, which is the timeline of events that <c>quorate chaos</c> prints to explain a finding.</summary>
 public sealed class ChaosStoryTests
 {
     [Fact]

@@ -3,7 +3,9 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>When quorate chaos reports that two instances acted concurrently, and when it does not.</summary>
+/// <summary>
+/// Tests when <c>quorate chaos</c> reports an overlap, which means that two instances acted as leader or lock holder concurrently.
+/// </summary>
 public sealed class OverlapCheckerTests
 {
     private readonly Timeline _run = new Timeline().Start(1).Create(1, "/q/a").Start(2).Create(2, "/q/b");
@@ -74,7 +76,10 @@ public sealed class OverlapCheckerTests
     [Fact]
     public void A_waiter_may_break_the_lock() => Assert.Null(Check(SecondHoldsLock().Create(1, Turn(3)).Delete(1, Turn(2)).Act(1)));
 
-    /// <summary>Each step lets one of three instances queue once more, lets the holder act, or lets it release.</summary>
+    /// <summary>
+    /// Generates random histories of a correct lock. In each step, one of three instances adds a waiter to the queue, or the holder acts,
+    /// or the holder releases the lock.
+    /// </summary>
     [Fact]
     public void A_correct_lock_with_many_contenders_in_each_process_has_no_overlap() => Gen.Int[1, 6].Array[0, 60].Sample(static steps =>
     {

@@ -2,7 +2,9 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>Which states after a fault quorate chaos reports as findings.</summary>
+/// <summary>
+/// Tests how <c>quorate chaos</c> decides whether a program has recovered from a fault, and which finding it reports if not.
+/// </summary>
 public sealed class RecoveryTests
 {
     private static readonly Ephemeral First = new("/q/n-0000000001", 1, Instance: 1), Second = new("/q/n-0000000002", 2, Instance: 2);

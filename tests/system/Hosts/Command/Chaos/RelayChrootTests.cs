@@ -2,7 +2,7 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>The quorate chaos relay applies a chroot to every path in every frame, and changes nothing else.</summary>
+/// <summary>Tests that the relay of <c>quorate chaos</c> applies a chroot to every path in every frame, and changes nothing else.</summary>
 public sealed class RelayChrootTests
 {
     private const string Root = "/run-1";
@@ -75,7 +75,10 @@ public sealed class RelayChrootTests
     private static JuteBytes Parts(JuteBytes multi, string root, params OpCode[] ops) =>
         End(ops.Aggregate(multi, (bytes, op) => Record(Part(bytes, op), op, root)));
 
-    /// <summary>Writes a request body. Its data looks like a path, but must not get the chroot prefix.</summary>
+    /// <summary>
+    /// Writes a request body for the given opcode. The znode data deliberately looks like a path, to check that the relay does not add the
+    /// chroot prefix to it.
+    /// </summary>
     private static JuteBytes Record(JuteBytes bytes, OpCode op, string root)
     {
         var path = $"{root}/é";

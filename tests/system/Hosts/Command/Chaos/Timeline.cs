@@ -29,7 +29,7 @@ internal sealed class Timeline
 
     public Timeline Start(int instance) => Add(instance, new RunEvent.Started()).Add(instance, new RunEvent.Connected(instance, false));
 
-    /// <summary>Lets instances act one after the other.</summary>
+    /// <summary>Adds one <c>Acted</c> event for each of the given instances, in order.</summary>
     public Timeline Act(params int[] instances) => instances.Aggregate(
         this, static (timeline, instance) => timeline.Add(instance, new RunEvent.Acted(timeline.Now + Step / 2, "work")));
 

@@ -3,9 +3,12 @@ using Quorate.Cli.Chaos;
 
 namespace Quorate.Tests.Hosts.Command;
 
-/// <summary>How the results of runs determine a plan's outcome and the exit code of quorate chaos.</summary>
+/// <summary>
+/// Tests how the results of repeated runs determine the outcome of a fault plan and the exit code of <c>quorate chaos</c>.
+/// </summary>
 /// <remarks>
-/// Each letter is one run: p passed, f had a finding, m missed its fault, d was disturbed, x was disturbed and had a finding.
+/// In the test data, each letter is one run: p passed, f had a finding, m never triggered its fault, d was disturbed (so its result is
+/// unreliable), and x was disturbed and had a finding.
 /// </remarks>
 public sealed class TrialTests
 {

@@ -5,7 +5,9 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A server's audit log, and its protection against forged or oversized lines.</summary>
+/// <summary>
+/// Tests what the server writes to its audit log, and that clients can neither forge lines nor make them arbitrarily long.
+/// </summary>
 public sealed class AuditLogTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -144,7 +146,8 @@ public sealed class AuditLogTests : IDisposable
     }
 
     /// <summary>
-    /// Writing to a memory-mapped file blocks while the disk stalls, as during fsfreeze, and can freeze the whole process.
+    /// The server must not memory-map any file in its data directory. A write to such a mapping blocks while the disk stalls, for example
+    /// during fsfreeze, and that can freeze the whole process.
     /// </summary>
     [Fact]
     public async Task The_audit_log_position_is_not_kept_in_a_memory_mapped_file()
@@ -224,7 +227,7 @@ public sealed class AuditLogTests : IDisposable
         await server.Stop(Cancel);
         Assert.Matches("^user=super,….{0,600}-99 operation=auth", Audited.Last(static line => line.Contains("=auth")));
 
-#pragma warning disable CA5350   // the scheme digest prescribes SHA-1
+#pragma warning disable CA5350   // ZooKeeper's digest scheme requires SHA-1
         static string Hash(string text) => Convert.ToBase64String(System.Security.Cryptography.SHA1.HashData(Encoding.UTF8.GetBytes(text)));
 #pragma warning restore CA5350
     }
@@ -299,7 +302,8 @@ public sealed class AuditLogTests : IDisposable
         var expiry = await LogLines.OneHas([.. ids.Select(members.Log)], "user=server client=- operation=closeSession", Cancel);
         foreach (var id in ids)
         {
-            // A member that has answered a later write has also applied the expiry.
+            // Write through each member first. Once it replies, it has also applied the earlier session expiry, so any duplicate audit line
+            // would already be in its log.
             using var later = await RawClient.Connect(members.Clients[id], 40_000, Cancel);
             await later.Create($"/later-{id}", [], 0, Cancel);
             Assert.Single(members.Log(id).All, static line => line.Contains("znode=/by-", StringComparison.Ordinal));
@@ -342,7 +346,10 @@ public sealed class AuditLogTests : IDisposable
     private static Task<RawReply> Authenticate(RawClient client, string scheme, string credential) =>
         client.Call(100, new JuteBytes().Int(0).Text(scheme).Text(credential), Cancel, xid: -4);
 
-    /// <summary>Starts a server that knows bob:pw and super:secret.</summary>
+    /// <summary>
+    /// Starts a server with auditing enabled. It accepts the digest logins bob:pw and super:secret, plus the given <c>user:hash</c>
+    /// entries.
+    /// </summary>
     private Task<RunningServer> Start(params IEnumerable<string> more) => RunningServer.Start(_folder["data"], Cancel, given => given with
     {
         AuditsRequests = true,

@@ -6,7 +6,7 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>A certificate authority for a test, and its certificates.</summary>
+/// <summary>A throwaway certificate authority that issues certificates for tests.</summary>
 internal sealed class Certificates : IDisposable
 {
     private static readonly DateTimeOffset From = DateTimeOffset.UtcNow.AddDays(-1);
@@ -14,7 +14,10 @@ internal sealed class Certificates : IDisposable
 
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-    /// <summary>Installs <c>ChainScreen</c> as the quorate command does. It is process-wide, so all TLS tests must run with it.</summary>
+    /// <summary>
+    /// Installs <c>ChainScreen</c>, the early check of peer certificate chains, as the <c>quorate</c> command does. It affects the whole
+    /// process, so installing it here makes TLS tests behave the same in any order.
+    /// </summary>
     static Certificates() => ChainScreen.Install();
 
     /// <summary>Creates a root CA, or an intermediate CA if a parent is given. A root expires in 30 + <c>extraDays</c> days.</summary>
@@ -29,10 +32,12 @@ internal sealed class Certificates : IDisposable
 
     public X509Certificate2 Authority { get; }
 
-    /// <summary>Further extensions of the certificates that are issued from now on.</summary>
+    /// <summary>Extra X.509 extensions that <c>Issue</c> adds to each certificate.</summary>
     public List<X509Extension> Extensions { get; } = [];
 
-    /// <summary>The expiry date of certificates issued from now on. As with openssl, it may be later than the CA's own.</summary>
+    /// <summary>
+    /// The expiry date that <c>Issue</c> gives to certificates. It may be later than the CA's own expiry, which openssl also allows.
+    /// </summary>
     public DateTimeOffset IssuesUntil { get; set; } = To.AddDays(-1);
 
     public X509Certificate2 Issue(string name, string host = "localhost", params string[] otherHosts)
@@ -70,7 +75,10 @@ internal sealed class Certificates : IDisposable
         return Pem(certificate);
     }
 
-    /// <summary>Prepares a certificate for a handshake. Windows rejects the ephemeral key with which it was issued.</summary>
+    /// <summary>
+    /// Builds a TLS certificate context for the given certificate. Windows cannot use an in-memory private key for TLS, so there the
+    /// certificate is first exported and reloaded as PKCS #12.
+    /// </summary>
     public static SslStreamCertificateContext ContextOf(X509Certificate2 own, params X509Certificate2[] intermediates)
     {
         var usable = OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;

@@ -7,7 +7,8 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts.Tcp;
 
 /// <summary>
-/// Which certificates <c>ChainScreen</c> lets through to .NET's chain building, which a crafted chain can make expensive.
+/// Tests <c>ChainScreen</c>, which rejects untrusted or oversized certificate chains before .NET validates them, because validating a
+/// crafted chain can take seconds.
 /// </summary>
 public sealed class ChainScreenTests : IDisposable
 {
@@ -73,7 +74,10 @@ public sealed class ChainScreenTests : IDisposable
         Assert.Equal((null, 1), await Meet(pinned, pinned, []));
     }
 
-    /// <summary>Tests the chain first as a client's certificate chain, then as a server's key store.</summary>
+    /// <summary>
+    /// The chain holds two versions of a new root CA: self-signed, then cross-signed by the trusted root. The cross-signed one must be
+    /// chosen both when a client presents the chain and when a server loads it from its key store.
+    /// </summary>
     [Fact]
     public async Task A_cross_signed_root_is_used_even_if_its_self_signed_version_comes_first()
     {
@@ -112,7 +116,11 @@ public sealed class ChainScreenTests : IDisposable
         return chain;
     }
 
-    /// <summary>Runs a TLS handshake. Returns the screening side's rejection reason, and the length of the chain that .NET built.</summary>
+    /// <summary>
+    /// Runs a TLS handshake in which the peer presents <paramref name="other"/>. Our side is the server if <paramref name="accepts"/> is
+    /// set, and otherwise the client. Returns why our side rejected the peer (or null), and the length of the chain that .NET built (0 if
+    /// it built none).
+    /// </summary>
     private async Task<(string?, int)> Meet(X509Certificate2 trusted, X509Certificate2 other, List<Certificates> chain, bool accepts = true)
     {
         TlsOptions options = new()

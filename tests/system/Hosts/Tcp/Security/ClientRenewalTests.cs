@@ -5,7 +5,10 @@ using System.Text;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>Each new connection of the .NET client uses the current PEM files, or the last good ones.</summary>
+/// <summary>
+/// Tests certificate rotation in the .NET client: each new connection rereads the PEM files, and falls back to their last valid contents if
+/// they are unusable.
+/// </summary>
 public sealed class ClientRenewalTests : IAsyncDisposable
 {
     private readonly TlsPort _port = new();

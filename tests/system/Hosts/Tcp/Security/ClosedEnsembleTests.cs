@@ -4,7 +4,7 @@ using Quorate.Tests.EndToEnd.Processes;
 
 namespace Quorate.Tests.Hosts.Tcp;
 
-/// <summary>An ensemble with quorate.closed=true, as SECURITY.md describes it.</summary>
+/// <summary>Tests a cluster that requires every client to authenticate (<c>quorate.closed=true</c>), as described in SECURITY.md.</summary>
 public sealed class ClosedEnsembleTests : IDisposable
 {
     /// <summary>The digests of super:secret and bob:pw.</summary>
@@ -68,7 +68,7 @@ public sealed class ClosedEnsembleTests : IDisposable
         await using var server = await Start(users: "# nobody yet\n");
         await using var super = await Connect(server, "super:secret");
         await super.CreateAsync("/app", acl: [new(Permissions.All, "digest", Bob)], cancellationToken: Cancel);
-        Assert.Equal(ErrorCode.AuthFailed, await LogIn("bob:pw"));   // an ACL names him, but the file does not
+        Assert.Equal(ErrorCode.AuthFailed, await LogIn("bob:pw"));   // bob appears in an ACL, but not yet in the digest file
 
         _folder.Write("users", $"{Bob}\r\n");
         server.Server.ReloadFiles();
