@@ -83,7 +83,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task Callbacks_that_throw_are_reported_and_change_nothing()
+    public async Task Exceptions_from_StateChanged_handlers_are_reported_and_the_session_keeps_working()
     {
         using var ensemble = MemoryEnsemble.Start();
         var reported = new ConcurrentQueue<string>();
@@ -106,7 +106,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task A_callback_may_block_until_others_have_run()
+    public async Task A_caller_that_blocks_after_its_reply_does_not_delay_other_replies()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(new MemoryTransport(ensemble));
@@ -124,7 +124,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task More_pending_requests_than_allowed_are_refused_at_once()
+    public async Task A_request_beyond_MaxOutstandingRequests_is_rejected_immediately()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(
@@ -145,7 +145,7 @@ public class FaultTests
     }
 
     [Fact]
-    public async Task Invalid_options_are_named()
+    public async Task The_error_for_an_invalid_option_names_the_option()
     {
         var options = new QuorateOptions { ConnectionString = "a" };
         foreach (var (wrong, name) in ((QuorateOptions, string)[])[

@@ -47,7 +47,7 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task A_leadership_outlives_its_connection()
+    public async Task A_client_keeps_its_leadership_when_it_reconnects_to_another_member()
     {
         using var ensemble = Start();
         await using var client = await Connect(ensemble, "member-1,member-2,member-3", 30);
@@ -73,7 +73,7 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task A_session_that_is_ended_from_outside_ends_the_leadership()
+    public async Task Expiring_the_session_of_a_lock_holder_ends_its_lease_and_passes_the_lock_on()
     {
         using var ensemble = Start();
         await using var client = await Connect(ensemble, "member-1,member-2,member-3", 30);

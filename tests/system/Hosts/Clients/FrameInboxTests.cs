@@ -22,7 +22,7 @@ public class FrameInboxTests
     [Theory]
     [InlineData(101)]
     [InlineData(-1)]
-    public void A_frame_with_an_invalid_length_is_noticed(int length)
+    public void A_frame_with_a_negative_or_excessive_length_is_rejected(int length)
     {
         var inbox = new FrameInbox(100);
         ReadOnlySpan<byte> bytes = new JuteBytes().Int(length).ToArray();

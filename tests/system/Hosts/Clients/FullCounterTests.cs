@@ -13,7 +13,7 @@ public sealed class FullCounterTests
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Locks_and_queues_keep_their_order(bool isZooKeeper)
+    public async Task Locks_and_queues_keep_their_order_when_the_sequence_counter_overflows(bool isZooKeeper)
     {
         if (isZooKeeper)
             Tools.NeedZooKeeper();

@@ -66,7 +66,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task Disposing_a_client_ends_its_leases_with_the_session_and_not_at_the_fence()
+    public async Task Disposing_a_client_ends_its_leases_immediately_with_reason_SessionOver()
     {
         using var ensemble = MemoryEnsemble.Start();
         var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
@@ -84,7 +84,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task An_expired_session_ends_its_leases_and_waiting_callers_learn_the_path_and_what_to_do()
+    public async Task Session_expiry_ends_leases_and_fails_waiters_with_an_error_that_names_the_path_and_remedy()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var other = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
@@ -133,7 +133,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task A_fence_reached_while_the_computer_slept_is_noticed_soon_after()
+    public async Task A_lease_whose_fence_passes_during_machine_suspend_is_cancelled_within_a_second_of_resuming()
     {
         using var ensemble = MemoryEnsemble.Start();
         var time = new SuspendableTime();
@@ -148,7 +148,7 @@ public class LeaseTests
     }
 
     [Fact]
-    public async Task A_client_without_leases_is_not_woken_for_its_fence()
+    public async Task A_client_polls_its_fence_every_second_only_while_it_holds_a_lease()
     {
         using var ensemble = MemoryEnsemble.Start();
         var time = new SuspendableTime();

@@ -55,7 +55,7 @@ public sealed class LongDataTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_that_knows_the_limit_of_the_servers_sends_nothing_longer()
+    public async Task A_request_above_MaxRequestBytes_fails_locally_without_dropping_the_connection()
     {
         await using var client = await QuorateSession.ConnectAsync(Options with { MaxRequestBytes = FrameBytes }, Cancel);
         var losses = 0;

@@ -32,7 +32,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public async Task A_disabled_reconfig_is_refused_with_the_remedy()
+    public async Task Reconfig_while_disabled_fails_with_an_error_that_suggests_reconfigEnabled()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await QuorateSession.ConnectAsync(

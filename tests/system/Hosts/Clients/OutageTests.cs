@@ -34,7 +34,7 @@ public abstract class OutageTests : IAsyncLifetime
     private protected abstract ServerProcess NewServer();
 
     [Fact]
-    public async Task A_session_continues_with_its_ephemerals_and_watches_when_its_server_is_back()
+    public async Task A_session_keeps_its_ephemerals_and_watches_across_a_server_restart()
     {
         await using var client = await QuorateSession.ConnectAsync(Options, Cancel);
         var session = client.Id;
@@ -63,7 +63,7 @@ public abstract class OutageTests : IAsyncLifetime
     /// give up its session instead of reconnecting forever.
     /// </summary>
     [Fact]
-    public async Task When_the_server_has_lost_its_data_the_session_ends_and_another_follows()
+    public async Task After_the_server_loses_its_data_the_session_expires_and_a_new_one_is_opened()
     {
         await using (var writer = await QuorateSession.ConnectAsync(Options, Cancel))
             for (var i = 0; i < 100; i++)
@@ -87,7 +87,7 @@ public abstract class OutageTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
+    public async Task On_disconnect_a_pending_write_throws_UnknownOutcome_and_a_pending_read_ConnectionLoss()
     {
         await using var client = await QuorateSession.ConnectAsync(Options with { MaxOutstandingRequests = 2 }, Cancel);
         _server.Signal(Signals.Stop);
@@ -106,7 +106,7 @@ public abstract class OutageTests : IAsyncLifetime
     /// that its session has expired.
     /// </summary>
     [Fact]
-    public async Task The_end_of_a_session_is_reported_after_its_leadership_has_ended()
+    public async Task A_disconnected_client_loses_leadership_at_its_fence_before_it_learns_of_its_session_expiry()
     {
         var wire = new BreakableTransport(new TcpTransport());
         var brief = Options with { SessionTimeout = TimeSpan.FromSeconds(5) };

@@ -16,7 +16,7 @@ public class QuorateConnectionTests
     };
 
     [Fact]
-    public async Task An_expired_session_is_followed_by_another()
+    public async Task The_connection_opens_a_new_session_when_the_current_one_expires()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var connection = new QuorateConnection(At(ensemble));
@@ -77,7 +77,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task A_read_without_a_server_fails_with_the_reason()
+    public async Task A_read_while_no_server_is_reachable_throws_ConnectionLoss_that_names_the_server()
     {
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();
@@ -103,7 +103,7 @@ public class QuorateConnectionTests
     [InlineData("printer", "'printer' is not a valid path: it does not begin with a slash. Did you mean '/printer'?")]
     [InlineData("/a//b/", "'/a//b/' is not a valid path: it ends with a slash. Did you mean '/a/b'?")]
     [InlineData("/a/..", "'/a/..' is not a valid path: it contains a relative segment (. or ..). Use a path such as '/jobs/nightly'.")]
-    public async Task A_wrong_path_is_refused_with_advice_wherever_it_is_given(string path, string message)
+    public async Task Every_API_rejects_an_invalid_path_and_suggests_a_valid_one(string path, string message)
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = new QuorateConnection(ensemble.ConnectionString);
@@ -127,7 +127,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task The_loop_over_sessions_returns_each_once_and_ends_with_the_connection()
+    public async Task GetSessionsAsync_yields_each_session_once_and_throws_when_the_connection_is_disposed()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var connection = new QuorateConnection(At(ensemble));
@@ -149,7 +149,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task Every_session_has_the_credential()
+    public async Task Every_new_session_authenticates_with_the_configured_credential()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var connection = new QuorateConnection(At(ensemble) with { Credential = "me:secret" });
@@ -163,7 +163,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task The_default_ACL_applies_to_the_chroot_and_to_every_create_without_its_own()
+    public async Task The_default_ACL_applies_to_the_chroot_and_to_every_create_without_an_explicit_ACL()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = new QuorateConnection(At(ensemble) with
@@ -205,7 +205,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public void An_application_can_neither_open_nor_close_a_session()
+    public void QuorateSession_has_no_public_factory_or_Dispose_method()
     {
         Assert.Empty(typeof(QuorateSession).GetInterfaces().Intersect([typeof(IDisposable), typeof(IAsyncDisposable)]));
         Assert.DoesNotContain(
@@ -213,7 +213,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task A_double_barrier_fails_with_its_session_and_is_entered_again_in_the_next()
+    public async Task A_double_barrier_fails_on_session_expiry_and_can_be_reentered_in_the_next_session()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = new QuorateConnection(At(ensemble));
@@ -247,7 +247,7 @@ public class QuorateConnectionTests
 
     [Slow]
     [Fact]
-    public async Task Exceptions_of_callbacks_are_reported_and_further_sessions_follow()
+    public async Task Exceptions_from_event_handlers_are_reported_and_do_not_prevent_new_sessions()
     {
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();
@@ -289,7 +289,7 @@ public class QuorateConnectionTests
     }
 
     [Fact]
-    public async Task Invalid_options_are_refused_at_once()
+    public async Task An_invalid_port_or_a_missing_chroot_throws_ArgumentException()
     {
         Assert.Contains("port", Assert.Throws<ArgumentException>(() => new QuorateConnection("host:no")).Message, StringComparison.Ordinal);
         using var ensemble = MemoryEnsemble.Start();

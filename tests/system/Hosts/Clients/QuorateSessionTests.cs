@@ -10,7 +10,7 @@ public abstract class QuorateSessionTests : TwoServers
         : base(fixture) { }
 
     [Fact]
-    public async Task Creates_reads_sets_and_deletes()
+    public async Task Znodes_can_be_created_read_updated_and_deleted()
     {
         await using var client = await Connect();
         var made = await client.CreateAsync("/a", "one"u8.ToArray(), cancellationToken: Cancel);
@@ -31,7 +31,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Errors_have_types_and_carry_the_path()
+    public async Task Each_error_throws_its_own_exception_type_with_the_znode_path()
     {
         await using var client = await Connect();
         var missing = await Assert.ThrowsAsync<NoNodeException>(async () => await client.GetDataAsync("/none", Cancel));
@@ -51,7 +51,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Sequential_and_ephemeral_znodes()
+    public async Task Ephemeral_sequential_znodes_are_numbered_in_order_and_deleted_when_their_session_closes()
     {
         await using var watcher = await Connect();
         await watcher.CreateAsync("/q", cancellationToken: Cancel);
@@ -188,7 +188,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Containers_and_TTL_znodes()
+    public async Task Emptied_containers_and_expired_TTL_znodes_are_deleted()
     {
         await using var client = await Connect();
         var container = await client.CreateAsync("/container", kind: ZnodeKind.Container, cancellationToken: Cancel);
@@ -203,7 +203,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Several_reads_in_one_request_have_separate_outcomes()
+    public async Task Each_read_in_a_batch_succeeds_or_fails_independently()
     {
         await using var client = await Connect();
         await client.CreateAsync("/m", "one"u8.ToArray(), cancellationToken: Cancel);
@@ -243,7 +243,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task Events_come_in_order()
+    public async Task A_persistent_watch_delivers_its_events_in_order()
     {
         await using var client = await Connect();
         await using var other = await Connect();
@@ -263,7 +263,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task The_members_are_listed_and_a_single_server_refuses_changes()
+    public async Task A_standalone_server_answers_GetConfig_and_rejects_Reconfig()
     {
         await using var client = await Connect();
         Assert.InRange((await client.GetConfigAsync(Cancel)).Servers.Count, 0, 1);
@@ -280,7 +280,7 @@ public abstract class QuorateSessionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_chroot_that_may_not_be_read_is_accepted()
+    public async Task A_client_can_connect_to_a_chroot_without_read_permission_on_it()
     {
         await using var owner = await QuorateSession.ConnectAsync(Server, Cancel);
         await owner.CreateAsync("/unread", acl: [new(Permissions.All & ~Permissions.Read, "world", "anyone")], cancellationToken: Cancel);

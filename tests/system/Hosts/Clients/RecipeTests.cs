@@ -12,7 +12,7 @@ public abstract class RecipeTests : TwoServers
         : base(fixture) => _pongsConfirm = pongsConfirm;
 
     [Fact]
-    public async Task Candidates_lead_in_their_order_and_tokens_increase()
+    public async Task Candidates_become_leader_in_arrival_order_with_increasing_fencing_tokens()
     {
         await using var first = await Connect();
         await using var second = await Connect();
@@ -35,7 +35,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task Kinds_of_locks_on_one_path_exclude_each_other()
+    public async Task Different_kinds_of_locks_on_the_same_path_exclude_each_other()
     {
         await using var client = await Connect();
         var kazoo = new LeaseOptions { Layout = LeaseLayout.Kazoo };
@@ -64,7 +64,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task All_holders_of_a_lock_have_its_path_and_each_has_its_own_znode()
+    public async Task Successive_leases_of_a_lock_have_the_same_Path_but_different_HolderPaths()
     {
         await using var client = await Connect();
         var first = await client.Lock("/invoices/7").AcquireAsync(cancellationToken: Cancel);
@@ -75,7 +75,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task The_results_of_a_leases_transaction_refer_to_the_callers_operations()
+    public async Task The_results_and_FailedIndex_of_a_lease_transaction_exclude_its_guard_check()
     {
         await using var client = await Connect();
         await using var lease = await client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
@@ -133,7 +133,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task Cancelling_a_wait_leaves_nothing_behind()
+    public async Task A_cancelled_or_timed_out_lock_acquisition_deletes_its_znode()
     {
         await using var client = await Connect();
         var gate = client.Lock("/report");
@@ -151,7 +151,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task Readers_share_and_writers_do_not()
+    public async Task A_read_write_lock_admits_several_readers_or_one_writer()
     {
         await using var client = await Connect();
         var gate = client.ReadWriteLock("/table");
@@ -187,7 +187,7 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
-    public async Task A_leadership_continues_without_any_calls()
+    public async Task An_idle_client_keeps_its_leadership_beyond_the_session_timeout()
     {
         await using var client = await Connect(TimeSpan.FromSeconds(10));
         await using var election = client.Election("/master");

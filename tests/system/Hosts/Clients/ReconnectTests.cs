@@ -37,7 +37,7 @@ public class ReconnectTests
     }
 
     [Fact]
-    public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
+    public async Task On_disconnect_a_pending_write_throws_UnknownOutcome_and_a_pending_read_ConnectionLoss()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client =
@@ -76,7 +76,7 @@ public class ReconnectTests
     }
 
     [Fact]
-    public async Task Unreachable_servers_are_named()
+    public async Task The_connect_timeout_error_lists_the_unreachable_servers()
     {
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();
@@ -87,7 +87,7 @@ public class ReconnectTests
     }
 
     [Fact]
-    public async Task A_watch_that_is_set_while_another_on_the_path_is_disposed_continues()
+    public async Task Disposing_a_watch_does_not_remove_another_that_is_being_set_on_the_same_path()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1"), Cancel);
@@ -106,7 +106,7 @@ public class ReconnectTests
     }
 
     [Fact]
-    public async Task A_cancelled_watch_is_not_left_behind()
+    public async Task Cancelling_WatchAsync_leaves_no_watch_on_the_server()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1"), Cancel);

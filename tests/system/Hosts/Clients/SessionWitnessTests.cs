@@ -79,7 +79,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_killed_process_loses_its_session_and_a_paused_or_disconnected_one_does_not()
+    public async Task The_witness_closes_the_session_of_a_killed_process_but_not_of_a_paused_or_disconnected_one()
     {
         Watch();
         var (paused, disconnected) = (await Hold(Sleeper()), await Hold(Sleeper()));
@@ -91,7 +91,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_new_witness_closes_the_sessions_of_a_process_that_is_gone_of_a_zombie_and_of_a_reused_pid()
+    public async Task A_new_witness_closes_sessions_whose_owner_has_exited_is_a_zombie_or_has_had_its_pid_reused()
     {
         var cancel = TestContext.Current.CancellationToken;
         var parent = Start("sh", "-c", "sleep 600 & echo $!; exec sleep 600");
@@ -222,7 +222,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_witness_that_gives_up_says_so_and_leaves_the_file()
+    public async Task A_witness_that_cannot_reach_the_server_logs_the_failure_and_keeps_the_session_file()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var cable = new CuttableConnection(_server!.Port);
@@ -235,7 +235,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task A_client_keeps_its_owner_only_session_file_until_the_close_is_confirmed()
+    public async Task A_session_file_has_mode_600_and_is_deleted_only_when_the_server_confirms_the_session_close()
     {
         var cancel = TestContext.Current.CancellationToken;
         var options = Options with { SessionDirectory = _folder["new"], LockDelay = TimeSpan.FromSeconds(2) };
@@ -263,7 +263,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task An_application_that_starts_again_closes_the_session_of_its_predecessor_but_not_that_of_a_living_process()
+    public async Task A_restarted_application_closes_the_session_of_its_dead_predecessor_but_not_of_a_live_process()
     {
         var cancel = TestContext.Current.CancellationToken;
         var (predecessor, sibling) = (await Hold(Dead()), await Hold(Sleeper()));

@@ -14,7 +14,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task A_starved_holder_keeps_its_session_and_stops_when_it_is_cut_off()
+    public Task With_a_starved_thread_pool_a_leader_still_reconnects_and_is_still_fenced_when_disconnected()
     {
         Tools.NeedOpenSsl();
         return OwnProcess.Run(StarveHolders);

@@ -10,7 +10,7 @@ public class TelemetryTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task Sessions_are_counted_for_every_way_to_open_them() => OwnProcess.Run(static async () =>
+    public Task Session_metrics_count_sessions_opened_directly_and_through_a_QuorateConnection() => OwnProcess.Run(static async () =>
     {
         using var ensemble = MemoryEnsemble.Start();
         var counts = new ConcurrentDictionary<string, long>();

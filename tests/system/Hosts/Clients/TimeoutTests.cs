@@ -55,7 +55,7 @@ public sealed class TimeoutTests
     }
 
     [Fact]
-    public async Task AcquireAsync_throws_where_TryAcquireAsync_returns_null_and_names_the_lock()
+    public async Task AcquireAsync_on_a_held_lock_throws_a_TimeoutException_that_names_the_lock()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);
@@ -72,7 +72,7 @@ public sealed class TimeoutTests
     }
 
     [Fact]
-    public async Task Without_a_reply_a_short_timeout_ends_in_a_bounded_time()
+    public async Task TryAcquire_with_a_zero_timeout_throws_ConnectionLoss_if_the_server_does_not_reply()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);

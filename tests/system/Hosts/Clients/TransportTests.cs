@@ -12,7 +12,7 @@ public class TransportTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_connection_closed_while_the_server_reads_nothing_is_reset_at_once()
+    public async Task Closing_a_connection_with_unsent_data_resets_it_if_the_server_is_not_reading()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();

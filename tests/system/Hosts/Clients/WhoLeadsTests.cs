@@ -15,7 +15,7 @@ public sealed class WhoLeadsTests : IDisposable
     [Theory]
     [InlineData(LeaseLayout.Curator)]
     [InlineData(LeaseLayout.Kazoo)]
-    public async Task The_query_and_the_watch_name_each_leader_with_its_token_and_data(LeaseLayout layout)
+    public async Task GetLeader_and_WatchLeader_report_each_leader_with_its_fencing_token_and_data(LeaseLayout layout)
     {
         await using var connection = Connect(TimeSpan.FromSeconds(40));
         await using var observer = connection.Election("/jobs/leader");
@@ -53,7 +53,7 @@ public sealed class WhoLeadsTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_a_majority_the_query_fails_and_the_watch_is_unconfirmed()
+    public async Task Without_a_quorum_GetLeader_fails_and_WatchLeader_reports_the_leader_as_unconfirmed()
     {
         await using var candidates = Connect(TimeSpan.FromSeconds(40));
         await using var election = candidates.Election("/leader");
@@ -72,7 +72,7 @@ public sealed class WhoLeadsTests : IDisposable
     }
 
     [Fact]
-    public async Task Work_that_makes_no_progress_is_cancelled_and_the_run_says_why()
+    public async Task ResignAfter_cancels_a_stalled_leader_and_RunAsync_throws_a_TimeoutException()
     {
         await using var connection = Connect(TimeSpan.FromSeconds(40));
         await using var election = connection.Election("/leader");

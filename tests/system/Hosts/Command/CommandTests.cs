@@ -58,7 +58,7 @@ public sealed class CommandTests : IDisposable
     [InlineData("upgrade comit", "quorate: Unknown command: upgrade comit. Did you mean upgrade commit? See: quorate help upgrade")]
     [InlineData("get /a --jsn", "quorate: Unknown option: --jsn. Did you mean --json?")]
     [InlineData("get /a /b", "Unrecognized command or argument '/b'.")]
-    public async Task An_unknown_word_gets_one_error_and_only_a_likely_suggestion(string line, string error)
+    public async Task An_unknown_command_or_option_prints_one_error_and_suggests_only_close_matches(string line, string error)
     {
         var (code, output, errors) = await Run(line.Split(' '));
         Assert.Equal((1, "", error), (code, output, errors.TrimEnd()));
@@ -115,14 +115,14 @@ public sealed class CommandTests : IDisposable
     [InlineData("JVMFLAGS", "-Dzookeeper.admin.enableServer=false", false)]
     [InlineData("QUORATE_METRICS_PROVIDER_CLASS_NAME", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", false)]
     [InlineData("QUORATE_CLOSED", "true", false)]
-    public void HTTP_settings_or_closed_mode_disable_the_default_console(string variable, string value, bool opens)
+    public void HTTP_settings_or_required_authentication_disable_the_default_console(string variable, string value, bool opens)
     {
         var options = new ZooConfig().AddEnvironment(new Dictionary<string, string> { [variable] = value }).Build();
         Assert.Equal(opens, options.HttpWithConsole is not null);
     }
 
     [Fact]
-    public async Task The_help_of_serve_lists_the_common_keys_and_where_keys_can_be_set()
+    public async Task Serve_help_lists_the_common_configuration_keys_and_the_ways_to_set_them()
     {
         var (code, output, _) = await Run("serve", "--help");
         Assert.Equal(0, code);
@@ -132,7 +132,7 @@ public sealed class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_key_omitted_from_the_help_still_works_as_an_option()
+    public async Task A_configuration_key_omitted_from_the_help_still_works_as_a_command_line_option()
     {
         var (_, _, errors) = await Run("serve", "--snapCount", "many");
         Assert.Contains("--snapCount: snapCount=many is not allowed", errors, StringComparison.Ordinal);
@@ -143,7 +143,7 @@ public sealed class CommandTests : IDisposable
     [InlineData("server.1=a:1:2\nserver.2=b:1:2", "myid is missing")]
     [InlineData("secureClientPort=1\nssl.clientAuth=none\nssl.keyStore.location=/none.pem", "/none.pem")]
     [InlineData("clientPortAddress=203.0.113.7", "This machine does not have the address 203.0.113.7")]
-    public async Task A_refused_start_prints_one_line_and_exits_with_code_1(string line, string part)
+    public async Task Serve_with_an_invalid_configuration_prints_one_error_line_and_exits_with_code_1(string line, string part)
     {
         var config = _folder.Write("zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder["data"])}\nclientPort=2199\n{line}\n");
         var (code, output, errors) = await Run("serve", config);
@@ -156,7 +156,7 @@ public sealed class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_without_any_port_is_refused()
+    public async Task A_server_without_a_client_port_fails_to_start()
     {
         var (code, _, errors) = await Run("serve", "--clientPort", "0", "--dataDir", _folder.Path);
         Assert.Equal(1, code);

@@ -61,7 +61,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_may_have_backslashes_as_on_Windows()
+    public async Task The_cluster_starts_in_a_directory_whose_path_contains_backslashes()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
         var process = StartIn(_folder[@"\users\new"], "--members", "1");
@@ -84,7 +84,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_with_another_number_of_members_is_refused()
+    public async Task A_directory_that_holds_a_cluster_of_a_different_size_is_rejected()
     {
         Directory.CreateDirectory(_folder["member-1"]);
         File.WriteAllText(_folder["member-1/zoo.cfg"], "");

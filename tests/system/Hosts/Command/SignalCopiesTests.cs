@@ -33,7 +33,7 @@ public sealed class SignalCopiesTests
     });
 
     [Fact]
-    public void Signals_to_one_process_all_count_in_order_however_fast_they_come() =>
+    public void Rapid_signals_to_a_single_process_are_kept_in_order_and_not_deduplicated() =>
         Gen.Select(Gen.Bool, Gen.Int[1, 64].Array[1, 20]).Sample(static (isAtGuard, signals) =>
         {
             var copies = new SignalCopies();
@@ -44,7 +44,7 @@ public sealed class SignalCopiesTests
         });
 
     [Fact]
-    public void A_coalesced_burst_counts_as_sent_to_the_group_but_a_later_signal_does_not()
+    public void A_signal_burst_right_after_a_group_signal_counts_as_sent_to_the_group_but_a_later_signal_does_not()
     {
         var copies = new SignalCopies();
         copies.ReachedGroup(Term, TimeSpan.Zero);
@@ -71,7 +71,7 @@ public sealed class SignalCopiesTests
     }
 
     [Fact]
-    public void A_group_signal_that_reached_no_other_process_does_not_affect_a_later_signal()
+    public void A_stale_group_signal_does_not_make_a_later_signal_count_as_sent_to_the_group()
     {
         var copies = new SignalCopies();
         copies.ReachedGroup(Term, TimeSpan.Zero);

@@ -21,7 +21,7 @@ public sealed class SupervisorTests
     }
 
     [Fact]
-    public void Every_supervisor_action_is_justified_and_none_is_late()
+    public void The_supervisor_starts_signals_and_kills_its_program_only_with_cause_and_never_late()
     {
         HashSet<JobAction> seen = [];
         Gen.Select(Times, Times, Gen.OneOf(Times, Gen.Const(Supervisor.Never)), Times, Gen.Select(Times, Happenings, Times).Array[0, 25])
@@ -45,7 +45,7 @@ public sealed class SupervisorTests
     }
 
     [Fact]
-    public void The_grace_period_before_lease_expiry_is_capped_at_a_third_of_the_timeout()
+    public void The_grace_period_before_lease_expiry_is_capped_at_a_third_of_the_session_timeout()
     {
         var times = JobTimes.UnderLease(TimeSpan.FromSeconds(9), killAfter: TimeSpan.FromMinutes(1));
         Assert.Equal((TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(3)), (times.Grace, times.LeaseGrace));

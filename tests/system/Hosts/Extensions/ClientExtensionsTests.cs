@@ -33,7 +33,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task An_application_has_a_connection_and_closes_it_at_the_end()
+    public async Task AddQuorateClient_registers_a_connection_that_closes_when_the_host_shuts_down()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         QuorateSession client;
@@ -54,7 +54,7 @@ public class ClientExtensionsTests
     [InlineData("ServicesRoot", "services", "QuorateClient:ServicesRoot is 'services'")]
     [InlineData("ServicesRoot", "/services/", "QuorateClient:ServicesRoot is '/services/'")]
     [InlineData("Credential", "secret", "QuorateClient:Credential is not in the form user:password")]
-    public async Task Invalid_options_are_reported_at_the_start(string key, string value, string says)
+    public async Task Invalid_client_options_fail_host_startup_with_a_validation_error(string key, string value, string says)
     {
         using var ensemble = MemoryEnsemble.Start();
         using var host = Application(ensemble, ($"QuorateClient:{key}", value)).Build();
@@ -188,7 +188,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task Settings_come_from_znodes_and_follow_their_changes()
+    public async Task Configuration_is_loaded_from_znodes_and_reloaded_when_they_change()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await QuorateSession.ConnectAsync(
@@ -210,7 +210,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task A_settings_listener_that_throws_gets_the_next_change()
+    public async Task Configuration_reloads_continue_after_a_change_listener_throws()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(
@@ -249,7 +249,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task Failing_listeners_and_reads_of_settings_are_logged_and_changes_are_still_followed()
+    public async Task Configuration_reloads_continue_after_logging_a_listener_exception_or_a_failed_read()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(
@@ -286,7 +286,7 @@ public class ClientExtensionsTests
     [Theory]
     [InlineData("/app/Secrets")]
     [InlineData("/app/Secrets/Database")]
-    public async Task A_required_setting_that_may_not_be_read_fails_the_load_and_is_named(string hidden)
+    public async Task Loading_required_settings_fails_and_names_the_znode_whose_ACL_denies_reading(string hidden)
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var owner = await WriteSettings(ensemble);
@@ -301,7 +301,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task An_optional_setting_that_may_not_be_read_is_logged()
+    public async Task An_optional_setting_whose_ACL_denies_reading_is_logged_and_skipped()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var owner = await WriteSettings(ensemble);
@@ -319,7 +319,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task A_setting_that_may_no_longer_be_read_is_logged_and_keeps_its_value()
+    public async Task A_setting_whose_read_permission_is_revoked_is_logged_and_keeps_its_last_value()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var owner = await WriteSettings(ensemble);
@@ -353,7 +353,7 @@ public class ClientExtensionsTests
         options => (options.ConnectionString, options.Credential) = (ensemble.ConnectionString, credential);
 
     [Fact]
-    public async Task Optional_settings_that_arrive_late_are_reported_as_a_change()
+    public async Task Optional_settings_that_load_after_startup_trigger_a_configuration_reload()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(
@@ -460,7 +460,7 @@ public class ClientExtensionsTests
     }
 
     [Fact]
-    public async Task Operations_have_activities_and_metrics()
+    public async Task Client_operations_emit_tracing_activities_and_duration_metrics()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await QuorateSession.ConnectAsync(

@@ -17,7 +17,7 @@ public sealed class ConnectionRegistrationTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public void Later_sources_of_options_replace_earlier_sources()
+    public void Options_from_code_override_the_named_section_which_overrides_the_shared_section()
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.AddQuorateClient("main", static options => options.Credential = "from:code");
@@ -68,7 +68,7 @@ public sealed class ConnectionRegistrationTests
     [InlineData("https://api.example.com", false)]
     [InlineData("http://localhost", false)]
     [InlineData("http://[::1]:4317", false)]
-    public void Only_names_of_services_are_looked_up_in_the_registry(string address, bool isService)
+    public void Service_discovery_resolves_service_names_but_not_host_names_or_IP_addresses(string address, bool isService)
     {
         Assert.True(ServiceEndpointQuery.TryParse(address, out var query));
         var source = new RegistryEndpoints(

@@ -53,7 +53,7 @@ public sealed class InstanceTests : IDisposable
     [InlineData("::1", "http://127.0.0.1:5000/", "http://0.0.0.0:5000")]
     [InlineData("fd00::7", "http://[fd00::7]:81/", "http://0.0.0.0:80", "http://[::]:81")]
     [InlineData("fd00::7", "http://[fd00::7]:8080/", "http://[::]:8080")]
-    public async Task Callers_get_the_address_at_which_an_application_can_be_reached(string local, string found, params string[] listening)
+    public async Task An_instance_registers_an_address_that_callers_can_reach(string local, string found, params string[] listening)
     {
         var builder = Application(local);
         builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening(listening));
@@ -61,7 +61,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_configured_address_is_used_unchanged()
+    public async Task A_configured_ServiceEndpoint_is_registered_unchanged()
     {
         var builder = Application("10.0.0.7");
         builder.Configuration.AddInMemoryCollection([new("QuorateClient:ServiceEndpoint", "https://orders.example:444")]);
@@ -98,7 +98,7 @@ public sealed class InstanceTests : IDisposable
     /// This happens with WebApplicationFactory, which calls StopAsync while the application is also stopping and disposing the same host.
     /// </summary>
     [Fact]
-    public async Task A_second_stop_after_the_disposal_does_not_fail()
+    public async Task Stopping_a_host_again_after_it_was_disposed_does_not_fail()
     {
         var builder = Application();
         builder.Services.AddQuorateServiceInstance("orderService");
@@ -111,7 +111,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public async Task An_unreachable_application_is_not_registered_and_the_log_says_why()
+    public async Task An_application_that_listens_only_on_loopback_logs_why_it_cannot_be_registered()
     {
         var builder = Application("10.0.0.7");
         builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://localhost:5000"));
@@ -130,7 +130,7 @@ public sealed class InstanceTests : IDisposable
     [InlineData("http://127.0.0.2:8080")]
     [InlineData("http://[::1]:8080")]
     [InlineData("tcp://127.0.0.1:8080")]
-    public async Task Addresses_that_callers_cannot_use_are_refused(string endpoint)
+    public async Task Registering_a_wildcard_or_loopback_address_from_a_remote_machine_is_rejected(string endpoint)
     {
         using var host = Application("10.0.0.7").Build();
         var registry = host.Services.GetRequiredService<ServiceRegistry>();
@@ -149,7 +149,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public async Task An_orderly_stop_logs_neither_a_warning_nor_an_error()
+    public async Task A_graceful_host_shutdown_logs_no_warning_or_error()
     {
         var builder = Application();
         builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
@@ -161,7 +161,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_stop_before_any_server_was_reached_logs_neither_a_warning_nor_an_error()
+    public async Task A_host_shutdown_before_any_server_was_reached_logs_no_warning_or_error()
     {
         _ensemble.Members[0].Kill();
         var builder = Application();
@@ -175,7 +175,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_stop_of_an_application_that_calls_others_logs_neither_a_warning_nor_an_error()
+    public async Task Shutting_down_a_host_that_uses_service_discovery_logs_no_warning_or_error()
     {
         var builder = Application();
         builder.Services.AddHttpClient("orders", static http => http.BaseAddress = new("http://orderService")).AddQuorateServiceDiscovery();
@@ -200,7 +200,7 @@ public sealed class InstanceTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_stop_of_an_application_with_its_own_server_logs_neither_a_warning_nor_an_error(bool serverFirst)
+    public async Task Shutting_down_a_host_with_an_embedded_server_logs_no_warning_or_error(bool serverFirst)
     {
         using var folder = new TempFolder();
         var port = ServerProcess.FreePort();
@@ -229,7 +229,7 @@ public sealed class InstanceTests : IDisposable
     }
 
     [Fact]
-    public void Optional_settings_do_not_delay_the_start()
+    public void Optional_settings_do_not_delay_startup_when_no_server_is_reachable()
     {
         using var settings = new ConfigurationManager();
         var clock = Stopwatch.StartNew();

@@ -37,7 +37,7 @@ public sealed class JobRulesTests
     private enum Outcome { Completes, Fails, IsInterrupted, Crashes }
 
     [Fact]
-    public void Without_failures_and_within_the_limit_each_run_completes_once_and_in_order() =>
+    public void Without_failures_or_a_catch_up_limit_each_scheduled_run_completes_once_and_in_order() =>
         Gen.Select(Schedules, Places, Histories).Sample((cron, place, history) =>
         {
             var job = new Job(cron, new() { TimeZone = Zone(place.Zone), CatchUpLimit = int.MaxValue }, place.Start);
@@ -51,7 +51,7 @@ public sealed class JobRulesTests
         });
 
     [Fact]
-    public void Each_due_run_is_completed_or_given_up_or_skipped_and_only_one_of_these() =>
+    public void Each_due_run_ends_as_exactly_one_of_completed_abandoned_or_skipped() =>
         Gen.Select(Schedules, Places, Histories, Gen.Int[1, 4], Gen.Bool, Gen.Int[1, 3].Nullable())
             .Sample((cron, place, history, limit, blocks, failures) =>
             {
@@ -68,7 +68,7 @@ public sealed class JobRulesTests
             });
 
     [Fact]
-    public void Leaders_with_different_schedules_complete_no_run_twice_and_end_with_the_last_schedule() =>
+    public void Changing_the_schedule_between_leaders_repeats_no_run_and_the_last_schedule_wins() =>
         Gen.Select(Schedules.Array[30], Places, Histories).Sample((crons, place, history) =>
         {
             var job = new Job(crons[0], new() { TimeZone = Zone(place.Zone) }, place.Start);
@@ -87,7 +87,7 @@ public sealed class JobRulesTests
     [InlineData("2024-03-30 12:00Z", "30 2 * * *", "03-31 03:00 +02:00, 04-01 02:30 +02:00")]
     [InlineData("2024-10-26 12:00Z", "30 2 * * *", "10-27 02:30 +02:00, 10-28 02:30 +01:00")]
     [InlineData("2024-10-26 12:00Z", "30 2-3 27 * *", "10-27 02:30 +02:00, 10-27 02:30 +01:00, 10-27 03:30 +01:00")]
-    public void A_daily_run_is_neither_lost_nor_doubled_when_the_offset_changes(string start, string cron, string expected)
+    public void A_daylight_saving_change_neither_skips_nor_repeats_a_daily_run(string start, string cron, string expected)
     {
         var job = new Job(cron, new() { TimeZone = Zone("Europe/Berlin") }, At(start));
         for (var step = 0; step < 48 * 4; step++)
@@ -96,7 +96,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void After_an_outage_the_interrupted_run_and_the_latest_missed_run_are_made_up()
+    public void After_an_outage_the_job_catches_up_on_the_interrupted_run_and_the_latest_missed_run()
     {
         var job = new Job("0 2 * * *", new(), Noon);
         job.Visit(new(TimeSpan.FromDays(1), Outcome: Outcome.IsInterrupted));
@@ -127,7 +127,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void A_schedule_whose_time_zone_is_unknown_here_is_replaced()
+    public void A_stored_schedule_with_an_unknown_time_zone_is_replaced_by_the_configured_schedule()
     {
         var rules = Rules("0 2 * * *");
         var record = new JobRecord(new("0 2 * * *", "Mars/Tharsis"), Noon.AddDays(-2));
@@ -137,7 +137,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void The_pause_after_a_failure_doubles_up_to_its_limit()
+    public void The_retry_delay_doubles_after_each_failure_up_to_its_maximum()
     {
         var rules = Rules("0 2 * * *");
         var pauses = ((int[])[0, 1, 2, 6, 7, 5000])
@@ -149,7 +149,7 @@ public sealed class JobRulesTests
     [InlineData(null, false, 8, true)]   // Eight attempts crash (at 0, 1, 2, 3, 14, 35, 76 and 157 s) before the next run is due at 300 s.
     [InlineData(2, false, 5, true)]
     [InlineData(null, true, 9, false)]
-    public void From_its_fourth_crash_a_run_backs_off_and_is_given_up_like_any_failure(int? failures, bool blocks, int crashes, bool yields)
+    public void After_three_crashes_each_further_crash_of_a_run_counts_as_a_failure(int? failures, bool blocks, int crashes, bool yields)
     {
         var job = new Job("*/5 * * * *", new() { MaxFailures = failures, FailureBlocksLaterRuns = blocks }, Noon.AddSeconds(-1));
         var seen = 0;
@@ -162,7 +162,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void A_clock_that_goes_back_does_not_prolong_the_pause_after_a_failure()
+    public void A_backward_clock_jump_does_not_prolong_the_retry_delay()
     {
         var rules = Rules("0 2 * * *");
         var failed = rules.Fail(Started with { Pending = new(Noon, Attempts: 1) }, Noon);
@@ -174,7 +174,7 @@ public sealed class JobRulesTests
     [Theory]
     [InlineData(false, "01-12")]
     [InlineData(true, "01-11, 01-12")]
-    public void A_failing_run_yields_to_the_next_run_unless_it_blocks(bool blocks, string expected)
+    public void A_failing_run_is_abandoned_for_the_next_unless_FailureBlocksLaterRuns_is_set(bool blocks, string expected)
     {
         var job = new Job("0 2 * * *", new() { FailureBlocksLaterRuns = blocks }, Noon);
         job.Visit(new(TimeSpan.FromDays(1), Outcome: Outcome.Fails));
@@ -188,7 +188,7 @@ public sealed class JobRulesTests
     [InlineData(-3600, -3600, 60, "None")]
     [InlineData(-3600, 0, 60, "Instance")]
     [InlineData(0, -3600, 60, "Ensemble")]
-    public void A_run_waits_for_the_slower_clock(double instance, double ensemble, double pause, string lagging)
+    public void A_run_waits_until_it_is_due_on_both_local_and_cluster_clocks(double instance, double ensemble, double pause, string lagging)
     {
         var due = At("2027-01-11 02:00Z");
         Assert.Equal(
@@ -210,7 +210,7 @@ public sealed class JobRulesTests
     }
 
     [Fact]
-    public void The_record_keeps_its_format()
+    public void The_JSON_format_of_the_job_record_is_stable()
     {
         var json = """
             {"schedule":{"cron":"0 2 * * *","timeZone":"UTC"},"through":"2027-01-10T12:00:00+00:00",

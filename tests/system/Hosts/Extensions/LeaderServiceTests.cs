@@ -21,7 +21,7 @@ public sealed class LeaderServiceTests : IDisposable
     public void Dispose() => _ensemble.Dispose();
 
     [Fact]
-    public async Task A_host_that_stops_hands_over_only_after_its_service_has_ended()
+    public async Task A_stopping_host_releases_leadership_only_after_its_leader_service_has_returned()
     {
         using var first = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -41,7 +41,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_is_cancelled_before_the_host_stops_any_service_and_keeps_its_lease()
+    public async Task StopApplication_cancels_the_leader_service_but_keeps_its_lease_until_it_returns()
     {
         using var host = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -55,7 +55,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_that_hands_over_rejoins_at_most_once_a_second()
+    public async Task A_service_that_releases_leadership_rejoins_the_election_at_most_once_a_second()
     {
         var network = new MemoryTransport(_ensemble);
         using var host = await Start(network);
@@ -71,7 +71,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_that_is_cut_off_is_cancelled_before_its_deadline_and_leads_again_in_a_new_session()
+    public async Task A_disconnected_leader_is_cancelled_before_its_lease_deadline_and_leads_again_in_a_new_session()
     {
         var network = new MemoryTransport(_ensemble);
         using var host = await Start(network);
@@ -93,7 +93,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_reconnect_just_before_the_deadline_a_lease_is_kept_only_while_its_work_still_runs()
+    public async Task A_lease_cancelled_near_its_deadline_is_released_on_reconnect_unless_its_leader_service_still_runs()
     {
         var network = new MemoryTransport(_ensemble);
         using var host = await Start(network);
@@ -123,7 +123,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_service_that_returns_early_hands_over_and_rejoins_after_a_backoff()
+    public async Task A_service_that_returns_before_cancellation_releases_leadership_and_rejoins_after_a_backoff()
     {
         using var first = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -141,7 +141,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_callback_of_RunAsync_that_returns_early_is_logged_too()
+    public async Task A_RunAsync_callback_that_returns_before_cancellation_logs_a_warning()
     {
         using var host = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -155,7 +155,7 @@ public sealed class LeaderServiceTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task A_service_that_returns_after_a_release_or_a_loss_has_not_failed(bool releases)
+    public async Task A_service_that_returns_after_releasing_or_losing_leadership_stays_healthy(bool releases)
     {
         using var host = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -171,7 +171,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_that_hangs_in_its_shutdown_can_still_resign()
+    public async Task ResignAfter_still_releases_the_leadership_of_a_service_that_hangs_during_shutdown()
     {
         using var first = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -199,7 +199,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_host_starts_and_stops_without_servers_and_leads_when_they_come()
+    public async Task A_host_starts_and_stops_during_an_outage_and_becomes_leader_once_a_server_is_back()
     {
         _ensemble.Members[0].Kill();
         using (var early = await Start())
@@ -211,7 +211,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_that_hangs_resigns_at_its_deadline_for_progress_and_is_unhealthy()
+    public async Task A_hung_leader_resigns_at_its_ResignAfter_deadline_and_is_reported_unhealthy()
     {
         using var first = await Start();
         var call = await _calls.Reader.ReadAsync(Cancel);
@@ -247,7 +247,7 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_candidate_that_fails_in_a_loop_is_degraded_until_it_has_led_for_a_while()
+    public async Task A_repeatedly_failing_leader_service_is_reported_degraded_until_it_has_led_for_a_while()
     {
         using var host = await Start();
         foreach (var pause in (int[])[1, 2, 4, 8])

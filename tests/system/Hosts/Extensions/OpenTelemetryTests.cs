@@ -18,7 +18,7 @@ public sealed class OpenTelemetryTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task Waiting_holding_and_losing_are_exported_and_only_the_loss_is_an_error() => OwnProcess.Run(static async () =>
+    public Task Lease_spans_and_metrics_are_exported_and_only_a_lost_lease_is_an_error() => OwnProcess.Run(static async () =>
     {
         var (spans, points) = await Export(isDisabled: false);
         Assert.Equal(

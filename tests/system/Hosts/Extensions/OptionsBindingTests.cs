@@ -16,7 +16,7 @@ public sealed class OptionsBindingTests
         [.. typeof(QuorateOptions).GetProperties().Select(static it => it.Name).Except(Others)];
 
     [Theory, MemberData(nameof(SingleValues))]
-    public void Every_option_is_bound(string name)
+    public void Every_single_valued_option_is_bound_from_configuration(string name)
     {
         var property = typeof(QuorateOptions).GetProperty(name)!;
         object[] examples = ["text", true, 4711, TimeSpan.FromSeconds(47), ServiceLayout.Dubbo, new Uri("http://10.0.0.7:8080/")];
@@ -28,11 +28,11 @@ public sealed class OptionsBindingTests
     [InlineData("DefaultAcl=auth::cdrwa,world:anyone:r")]
     [InlineData("DefaultAcl:0=auth::cdrwa", "DefaultAcl:1=world:anyone:r")]
     [InlineData("DefaultAcl=world:anyone:cdrwa", "main:DefaultAcl=auth::cdrwa, world:anyone:r")]
-    public void An_ACL_replaces_the_one_before_it(params string[] settings) =>
+    public void A_configured_DefaultAcl_replaces_the_inherited_ACL_instead_of_extending_it(params string[] settings) =>
         Assert.Equal([.. AclRule.Creator, .. AclRule.ReadOnly], Bind(settings).DefaultAcl);
 
     [Fact]
-    public void An_ACL_in_both_forms_is_an_error() => Assert.Contains(
+    public void A_DefaultAcl_given_as_both_a_string_and_an_array_is_an_error() => Assert.Contains(
         "is both a single value and an array",
         Assert.Throws<InvalidOperationException>(() => Bind("DefaultAcl=world:anyone:cdrwa", "DefaultAcl:0=auth::cdrwa")).Message);
 
@@ -44,7 +44,7 @@ public sealed class OptionsBindingTests
     [InlineData("DefaultAcl=auth::cdrwa,world:anyone:r")]
     [InlineData("DefaultAcl:0=auth::cdrwa", "DefaultAcl:1=world:anyone:r")]
     [InlineData("DefaultAcl:0=auth::cdrwa", "DefaultAcl:1:Scheme=world", "DefaultAcl:1:Id=anyone", "DefaultAcl:1:Permissions=Read")]
-    public void The_frameworks_binder_binds_the_ACL(params string[] settings)
+    public void The_standard_ConfigurationBinder_can_bind_DefaultAcl(params string[] settings)
     {
         var configuration = new ConfigurationBuilder().AddCommandLine(settings).Build();
         using var services = new ServiceCollection().Configure<QuorateOptions>(configuration).BuildServiceProvider();
@@ -59,7 +59,7 @@ public sealed class OptionsBindingTests
     [InlineData("DefaultAcl:0=Creator")]
     [InlineData("DefaultAcl:0=world:anyone:r", "DefaultAcl:1=auth:cdrwa")]
     [InlineData("DefaultAcl:0:Scheme=auth")]
-    public void A_malformed_ACL_is_an_error_with_the_frameworks_binder_too(params string[] settings)
+    public void A_malformed_DefaultAcl_is_an_error_when_bound_by_the_standard_ConfigurationBinder(params string[] settings)
     {
         var configuration = new ConfigurationBuilder().AddCommandLine(settings).Build();
         var failure = Record.Exception(() => configuration.Get<QuorateOptions>()!.Validated());
@@ -67,7 +67,7 @@ public sealed class OptionsBindingTests
     }
 
     [Fact]
-    public void TLS_is_bound_to_PEM_files()
+    public void TLS_certificates_are_loaded_from_the_PEM_files_named_in_configuration()
     {
         using var folder = new TempFolder();
         using var authority = new Certificates();

@@ -30,7 +30,7 @@ public sealed class ScheduledJobTests : IDisposable
     public void Dispose() => _ensemble.Dispose();
 
     [Fact]
-    public async Task A_run_begins_when_it_is_due_and_all_instances_show_its_success()
+    public async Task A_run_starts_when_due_and_its_success_appears_in_the_health_check_of_another_instance()
     {
         using var metrics = new Metrics(_path);
         using var first = await StartAndWait(Two);
@@ -54,7 +54,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public async Task The_due_time_has_the_offset_of_the_time_zone()
+    public async Task DueTime_has_the_UTC_offset_of_the_jobs_time_zone()
     {
         var zone = TimeZoneInfo.CreateCustomTimeZone("Ours", TimeSpan.FromHours(-5), null, null);
         using var host = await StartAndWait(Two, "0 21 * * *", options => options.TimeZone = zone);
@@ -87,7 +87,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_run_that_is_complete_when_the_host_stops_is_recorded()
+    public async Task A_run_that_completes_just_as_the_host_stops_is_recorded_and_not_repeated()
     {
         using var first = await StartAndWait(Two);
         var call = await AdvanceToCall(Two);
@@ -192,7 +192,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public async Task After_an_outage_with_a_change_of_the_schedule_the_missed_runs_are_made_up_within_the_limit()
+    public async Task Runs_missed_during_an_outage_are_caught_up_to_CatchUpLimit_even_if_the_schedule_changed()
     {
         using var metrics = new Metrics(_path);
         using (var first = await StartAndWait(Two, EachMinute))
@@ -226,7 +226,7 @@ public sealed class ScheduledJobTests : IDisposable
     [InlineData("{}", "'through'")]
     [InlineData("""{"schedule":{"cron":"0 2 * * *","timeZone":"UTC"},"through":"yesterday"}""", "$.through")]
     [InlineData("""{"schedule":{"cron":"0 2 * * *","timeZone":"UTC"},"through":"9999-12-31T23:59:59Z"}""", "'through' is 9999")]
-    public async Task An_invalid_record_only_degrades_the_application_and_its_mistake_is_named(string record, string mistake)
+    public async Task An_invalid_job_record_degrades_the_health_check_which_names_the_bad_field(string record, string mistake)
     {
         await using var connection = new QuorateConnection(_ensemble.ConnectionString);
         await connection.EnsureExistsAsync(_path, Cancel);
@@ -239,7 +239,7 @@ public sealed class ScheduledJobTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task Shutdowns_never_count_as_failures_even_if_the_job_outlasts_them(bool stopsInTime)
+    public async Task A_host_shutdown_does_not_count_as_a_job_failure_even_if_the_job_ignores_cancellation(bool stopsInTime)
     {
         await using var connection = new QuorateConnection(_ensemble.ConnectionString);
         using (var first = await StartAndWait(Two))
@@ -270,7 +270,7 @@ public sealed class ScheduledJobTests : IDisposable
     [InlineData("/job", "0 24 * * *", "Hours")]
     [InlineData("/job", "H 2 * * *", "The schedule 'H 2 * * *' for Job is invalid")]
     [InlineData("/job", "0 0 30 2 *", "No date matches")]
-    public void A_wrong_path_or_schedule_is_refused_at_once(string path, string schedule, string message)
+    public void AddScheduledJob_rejects_an_invalid_path_or_schedule(string path, string schedule, string message)
     {
         var services = new ServiceCollection().AddScheduledJob<Job>("/taken", "@daily");
         var refusal = Assert.Throws<ArgumentException>(() => services.AddScheduledJob<Job>(path, schedule));
@@ -278,7 +278,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public void A_wrong_option_is_refused_at_once()
+    public void AddScheduledJob_rejects_invalid_options()
     {
         Refused("TimeZone is null", static options => options.TimeZone = null!);
         Refused("CatchUpLimit is 0", static options => options.CatchUpLimit = 0);

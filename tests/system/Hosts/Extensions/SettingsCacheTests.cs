@@ -40,14 +40,14 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_start_during_an_outage_has_the_last_settings(bool optional)
+    public void An_application_that_starts_during_an_outage_uses_its_cached_settings(bool optional)
     {
         using var settings = StartCutOff("/app", optional);
         Assert.Equal("10", settings["orders:limit"]);
     }
 
     [Fact]
-    public async Task The_servers_replace_the_saved_settings_when_they_answer()
+    public async Task Cached_settings_are_replaced_by_live_ones_once_a_server_is_reachable()
     {
         var transport = new MemoryTransport(_ensemble);
         transport.CutOff();
@@ -65,7 +65,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Required_settings_whose_root_is_missing_fail_to_load_despite_a_saved_copy()
+    public async Task Required_settings_fail_to_load_if_their_root_znode_is_missing_even_with_a_cached_copy()
     {
         var saved = TempFolder.ReadShared(SavedFile!);
         await DeleteRoot();
@@ -76,7 +76,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Required_settings_keep_their_values_without_their_root_and_are_cleared_by_an_empty_root()
+    public async Task Required_settings_survive_deletion_of_their_root_znode_but_are_cleared_if_it_is_recreated_empty()
     {
         using var settings = new ConfigurationManager();
         settings.AddQuorate("/app", configure: options => options.ConnectionString = _ensemble.ConnectionString);
@@ -91,7 +91,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_start_from_the_saved_copy_keeps_it_if_the_servers_return_without_the_root()
+    public async Task Cached_settings_are_kept_if_the_root_znode_is_missing_after_an_outage()
     {
         var saved = TempFolder.ReadShared(SavedFile!);
         await DeleteRoot();
@@ -127,7 +127,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_start_from_the_saved_copy_warns_if_the_servers_return_without_the_chroot()
+    public async Task Cached_settings_are_kept_with_a_warning_if_the_chroot_is_missing_after_an_outage()
     {
         var servers = $"{_ensemble.ConnectionString}/app";
         File.Delete(SavedFile!);
@@ -156,7 +156,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_timestamp_of_the_saved_copy_is_not_refreshed_while_the_root_is_missing()
+    public async Task The_settings_cache_timestamp_is_not_refreshed_while_the_root_znode_is_missing()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
         await using var connection = new QuorateConnection(ensemble.ConnectionString);
@@ -197,7 +197,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Settings_of_another_path_or_from_a_corrupt_file_are_not_used()
+    public void A_settings_cache_file_is_ignored_if_it_is_corrupt_or_belongs_to_another_znode_path()
     {
         Assert.Throws<InvalidOperationException>(() => StartCutOff("/other", optional: false));
         File.WriteAllText(SavedFile!, "{");
@@ -226,7 +226,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_file_of_another_user_is_not_used()
+    public async Task A_settings_cache_file_owned_by_another_user_is_ignored()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root can give a file away");
         Assert.Equal(0, (await Script.Run(new("chown", ["12345", SavedFile!]), Cancel)).Exit);

@@ -136,7 +136,7 @@ public sealed class CatalogueTests
         Assert.All(Codes, static code => Assert.Equal([code], Examples[code]().Select(static problem => problem?.Code)));
 
     [Fact]
-    public void Each_code_has_a_section_in_the_guide()
+    public void Each_problem_code_has_a_section_in_the_operating_guide()
     {
         const string Heading = "### ";
         var guide = File.ReadLines(GuidePath);
@@ -160,7 +160,7 @@ public sealed class CatalogueTests
     /// conditions, may advise it.
     /// </summary>
     [Fact]
-    public void No_next_step_advises_wiping_a_data_directory() => Assert.All(Codes, static code =>
+    public void No_status_message_advises_wiping_a_data_directory() => Assert.All(Codes, static code =>
         Assert.DoesNotMatch("(?i)move everything|empty|wipe", Examples[code]().Single()!.NextStep));
 
     [Fact]

@@ -19,7 +19,7 @@ public sealed class HealthPurityTests
     ];
 
     [Fact]
-    public void The_rules_use_nothing_forbidden()
+    public void Health_rules_use_no_files_sockets_clocks_or_tasks()
     {
         using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
         var health = TypesIn(assembly, "health");
@@ -31,7 +31,7 @@ public sealed class HealthPurityTests
     }
 
     [Fact]
-    public void The_rules_do_not_refer_to_the_collectors()
+    public void Health_rules_do_not_depend_on_the_admin_code_that_collects_their_input()
     {
         using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
         var (health, admin) = (TypesIn(assembly, "health"), TypesIn(assembly, "admin"));
@@ -40,7 +40,7 @@ public sealed class HealthPurityTests
 
     [Theory]
     [InlineData("System.IO.File"), InlineData("System.Threading.Tasks.Task"), InlineData("System.DateTimeOffset::get_UtcNow")]
-    public void The_purity_check_detects_files_tasks_and_clocks_in_the_collectors(string what)
+    public void The_purity_check_detects_the_known_use_of_files_tasks_and_clocks_in_admin_code(string what)
     {
         using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
         Assert.Contains(what, ForbiddenIn(assembly, TypesIn(assembly, "admin")));

@@ -28,7 +28,7 @@ public sealed class RuleTests
     [Theory]
     [InlineData("HOST3:2888:3888;[::]:2181", null), InlineData("host3:2888:3888:observer;2181", "lists 1, 2, 3 (observer).")]
     [InlineData("other:2888:3888;2181", "is not being applied"), InlineData("host3:2888:3888;2182", "is not being applied")]
-    public void Another_role_or_address_in_the_file_of_members_is_a_problem(string third, string? words)
+    public void A_different_role_or_address_in_the_members_file_is_reported_as_a_problem(string third, string? words)
     {
         Assert.Equal(ErrorCode.Ok, ServerSpec.Parse($"server.3={third}", out var line));
         var wanted = Reconfiguration.Apply(new([new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")], []), [line], []);
@@ -45,7 +45,7 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
+    public void A_leader_that_has_just_lost_its_quorum_does_not_advise_replacing_or_removing_a_member()
     {
         var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true });
         Assert.Contains("members replace", string.Concat(EnsembleRules.Check(status, null, [])), StringComparison.Ordinal);
@@ -60,7 +60,7 @@ public sealed class RuleTests
         Assert.Equal(code, MemberRules.Check(Facts.Absent with { IsBehind = isBehind }, Facts.Healthy with { Id = 3 })?.Code);
 
     [Fact]
-    public void The_full_disk_of_another_member_is_a_problem()
+    public void Low_disk_space_on_another_member_is_reported_as_a_problem()
     {
         var status = Facts.WithSecond(Facts.Follower with { Host = new(FreeBytes: 1 << 20, null, null) });
         Assert.True(EnsembleRules.Check(status, null, []) is [{ Code: "disk-space-low", Member: 2 }]);
@@ -70,7 +70,7 @@ public sealed class RuleTests
     [InlineData("""{"code":"of-a-newer-release","severity":"note","detail":"Odd.","nextStep":"Wait."}""", false)]
     [InlineData("""{"code":"of-a-newer-release","severity":"error","detail":"Odd.","nextStep":"Wait."}""", true)]
     [InlineData("""null,{},{"code":"of-a-newer-release"}""", true)]
-    public void A_member_passes_on_an_unknown_code_with_the_severity_of_its_sender(string json, bool holdsUpRestart)
+    public void An_unknown_problem_code_from_another_member_is_reported_with_its_original_severity(string json, bool holdsUpRestart)
     {
         var host = HostReporter.Parse(Encoding.UTF8.GetBytes($"{{\"problems\":[{json}]}}"));
         var problem = Assert.Single(EnsembleRules.Check(Facts.WithSecond(Facts.Follower with { Host = host }), null, []));
@@ -79,7 +79,7 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void A_problem_sent_to_other_members_keeps_the_keys_whose_change_permits_a_restart()
+    public void A_serialized_problem_still_permits_a_restart_that_changes_the_related_configuration_key()
     {
         var report = HostReporter.Serialize(new(null, null, [HostRules.CheckShortage(ConnectionShortage.Connections)!]));
         var problem = Assert.Single(MemberRules.ReportedBy(2, HostReporter.Parse(report)!));
@@ -136,7 +136,7 @@ public sealed class RuleTests
         static problem => problem.Detail.Contains("/journal", StringComparison.Ordinal));
 
     [Fact]
-    public void Healthy_followers_without_a_reply_from_the_leader_are_reported_as_no_leader()
+    public void Status_reports_no_leader_if_the_followers_are_healthy_but_the_leader_does_not_reply()
     {
         MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };
@@ -148,7 +148,7 @@ public sealed class RuleTests
 
     [Theory]
     [InlineData("a:3", ":observer;CLIENTPORT\""), InlineData("", ":observer\"")]
-    public void The_advice_to_add_an_observer_keeps_its_role_and_publishes_no_hidden_address(string clients, string end)
+    public void The_suggested_add_command_keeps_the_observer_role_and_has_a_client_port_only_if_members_do(string clients, string end)
     {
         var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = clients, IsObserver = true, IsConnected = true };
         var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
@@ -158,7 +158,7 @@ public sealed class RuleTests
 
     [Theory]
     [InlineData(4, true), InlineData(3, false)]
-    public void A_member_without_a_report_is_a_problem_unless_its_release_is_older(uint format, bool isProblem)
+    public void A_missing_host_report_is_a_problem_unless_the_member_runs_an_older_release(uint format, bool isProblem)
     {
         MemberStatus member = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         ServerStatus status = new() { Id = 1, DataDir = "", Members = [member], Upgrade = new(3, 4, [], [new(2, 3, format)]) };

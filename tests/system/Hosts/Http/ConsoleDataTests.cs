@@ -76,7 +76,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_list_of_too_many_services_says_that_it_is_incomplete()
+    public async Task The_services_page_is_marked_incomplete_when_there_are_too_many_services()
     {
         await Many(ServiceScan.ServicesMax, i => _client.CreateAsync($"/services/{i}", cancellationToken: Cancel).AsTask());
         var list = await Get("services");
@@ -85,7 +85,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Every_connect_is_logged_but_a_disconnect_only_after_a_write_or_a_lost_connection()
+    public async Task Connects_and_disconnects_are_logged_except_the_clean_close_of_a_session_that_never_wrote()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var reader = await RawClient.Connect(_server.Port, 40_000, cancel);

@@ -23,7 +23,7 @@ public sealed class HttpPortsTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Metrics_have_the_values_of_mntr_in_the_format_of_Prometheus()
+    public async Task The_metrics_endpoint_serves_the_mntr_values_in_Prometheus_format()
     {
         Tools.NeedPrometheus();
         await using var server = await Start();
@@ -56,7 +56,7 @@ public sealed class HttpPortsTests : IDisposable
 
     /// <summary>The file descriptor counts in <c>mntr</c> come from the host process, so the kernel's tests cannot cover them.</summary>
     [Fact]
-    public async Task Mntr_has_the_file_descriptors()
+    public async Task Mntr_reports_the_open_and_maximum_file_descriptor_counts()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Windows has no descriptors, and macOS may not limit them");
         await using var server = await Start();
@@ -69,7 +69,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_is_ready_when_it_serves()
+    public async Task A_serving_standalone_server_passes_livez_and_readyz()
     {
         await using var server = await Start();
         Assert.Equal((HttpStatusCode.OK, "alive\n"), await Get(server, 1, "/livez"));
@@ -77,7 +77,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_without_the_others_is_alive_but_not_ready_and_says_why()
+    public async Task A_member_that_waits_for_its_peers_passes_livez_but_fails_readyz_with_the_reason()
     {
         var ports = (int[])[.. Enumerable.Range(0, 6).Select(static _ => ServerProcess.FreePort())];
         var lines = Enumerable.Range(1, 3).Select(id => $"server.{id}=127.0.0.1:{ports[id - 1]}:{ports[id + 2]}");
@@ -104,7 +104,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_port_for_metrics_has_no_commands()
+    public async Task The_metrics_port_does_not_serve_admin_commands()
     {
         await using var server = await Start();
         Assert.Equal(HttpStatusCode.OK, (await Get(server, 0, "/commands")).Status);
@@ -113,7 +113,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task Requests_that_change_the_server_are_refused()
+    public async Task Mutating_admin_commands_and_POST_requests_are_rejected()
     {
         await using var server = await Start();
         foreach (var command in (string[])["srst", "stat_reset", "crst", "stmk", "snapshot", "restore"])
@@ -154,7 +154,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_whose_writes_are_stopped_is_not_ready_and_shows_no_znodes()
+    public async Task A_server_stopped_for_an_export_returns_503_for_readyz_and_znode_pages()
     {
         var log = new LogLines();
         await using var server = await Start(log: log);
@@ -167,7 +167,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_port_in_use_prevents_the_start()
+    public async Task The_server_fails_to_start_if_its_admin_port_is_in_use()
     {
         await using var server = await Start();
         var port = server.Http[0].Endpoint.Port;
@@ -198,7 +198,7 @@ public sealed class HttpPortsTests : IDisposable
     /// <remarks>Zxids and session ids are the exception: Quorate sends strings, because a double cannot hold them exactly.</remarks>
     [Slow]
     [Fact]
-    public async Task Commands_have_the_fields_of_a_real_ZooKeeper()
+    public async Task Admin_commands_return_the_same_JSON_fields_as_a_real_ZooKeeper()
     {
         Tools.NeedZooKeeper();
         var port = ServerProcess.FreePort();
@@ -237,7 +237,7 @@ public sealed class HttpPortsTests : IDisposable
 
     [Theory]
     [InlineData("stats"), InlineData("cons"), InlineData("dump"), InlineData("wchp")]
-    public async Task Zxids_and_session_ids_are_text(string command)
+    public async Task Admin_commands_return_zxids_and_session_ids_as_JSON_strings(string command)
     {
         await using var server = await Start();
         using var client = await Prepare(server.Port);
@@ -248,7 +248,7 @@ public sealed class HttpPortsTests : IDisposable
 
     [Theory]
     [InlineData("cons"), InlineData("dump"), InlineData("wchc")]
-    public async Task A_truncated_list_is_marked_as_truncated(string command)
+    public async Task An_admin_command_whose_list_exceeds_the_line_limit_marks_it_as_truncated(string command)
     {
         await using var server = await Start(static options => options with { Limits = options.Limits with { ListingLines = 1 } });
         using var first = await Prepare(server.Port);

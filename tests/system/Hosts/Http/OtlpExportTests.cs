@@ -11,7 +11,7 @@ public sealed class OtlpExportTests
 {
     /// <summary>Runs in its own process, because the servers of other tests create and dispose instruments with the same names.</summary>
     [Fact]
-    public Task Metrics_are_sent_to_the_collector_at_the_latest_when_the_server_stops() => OwnProcess.Run(static async () =>
+    public Task Pending_metrics_are_flushed_to_the_OTLP_collector_when_the_server_stops() => OwnProcess.Run(static async () =>
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -36,7 +36,7 @@ public sealed class OtlpExportTests
 
     [Theory(Timeout = 120_000)]
     [InlineData("OTEL_EXPORTER_OTLP_", true), InlineData("OTEL_EXPORTER_OTLP_METRICS_", true), InlineData("OTEL_EXPORTER_OTLP_", false)]
-    public async Task The_server_shows_its_certificate_and_sends_only_to_a_trusted_collector(string prefix, bool isTrusted)
+    public async Task OTLP_export_presents_a_client_certificate_and_sends_only_to_a_trusted_collector(string prefix, bool isTrusted)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();

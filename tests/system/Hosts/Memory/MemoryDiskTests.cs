@@ -25,7 +25,7 @@ public class MemoryDiskTests
     }
 
     [Fact]
-    public void A_hole_reads_as_zeros()
+    public void The_gap_left_by_writing_past_the_end_of_a_file_reads_as_zeros()
     {
         Write(5, [1]);
         Assert.Equal([0, 0, 0, 0, 0, 1], Read(0, 100));
@@ -33,7 +33,7 @@ public class MemoryDiskTests
     }
 
     [Fact]
-    public void Appending_copies_each_byte_only_a_few_times()
+    public void Repeated_appends_allocate_memory_linear_in_the_file_size()
     {
         var piece = new byte[100];
         Write(0, piece);
@@ -44,7 +44,7 @@ public class MemoryDiskTests
     }
 
     [Fact]
-    public void A_dropped_file_is_missing()
+    public void Reading_a_deleted_file_reports_it_as_missing()
     {
         Write(0, [1]);
         _disk.Perform(new(EffectKind.DiskDrop, 0, default, new(Journal, 0, 0), default), []);

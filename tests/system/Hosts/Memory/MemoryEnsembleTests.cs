@@ -79,7 +79,7 @@ public class MemoryEnsembleTests
     }
 
     [Fact]
-    public async Task In_manual_time_a_client_keeps_its_session_and_its_leadership_for_minutes()
+    public async Task With_a_manual_clock_a_client_keeps_its_session_and_leadership_while_minutes_pass()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) }, members: 3);
         await using var client = await Connect(new(ensemble), 1, 2, 3);
@@ -94,7 +94,7 @@ public class MemoryEnsembleTests
     }
 
     [Fact]
-    public async Task In_manual_time_an_isolated_leader_stops_before_its_deadline_and_the_next_is_elected_after_it()
+    public async Task With_a_manual_clock_an_isolated_leader_stops_before_its_lease_deadline_and_is_replaced_after_it()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) }, members: 3);
         var transport = new MemoryTransport(ensemble);
@@ -126,7 +126,7 @@ public class MemoryEnsembleTests
     }
 
     [Fact]
-    public async Task In_manual_time_timers_fire_in_order_and_only_when_the_time_is_advanced()
+    public async Task With_a_manual_clock_timers_fire_in_order_and_only_when_the_clock_is_advanced()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
         var time = ensemble.Time.Provider;
@@ -148,7 +148,7 @@ public class MemoryEnsembleTests
     }
 
     [Fact]
-    public async Task An_isolated_client_gets_no_events_and_continues_when_the_partition_is_healed()
+    public async Task An_isolated_client_loses_its_pending_write_but_keeps_its_session_when_the_partition_heals()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Settings = new() { MaxSessionTimeout = TimeSpan.FromMinutes(5) } });
         var transport = new MemoryTransport(ensemble);

@@ -17,7 +17,7 @@ public sealed class CacheStoreTests : IDisposable
     }
 
     [Fact]
-    public void Only_expired_lists_and_abandoned_temporary_files_are_deleted()
+    public void Cleanup_deletes_only_expired_cache_files_and_abandoned_temporary_files()
     {
         Save("/gone", MaxAge).Dispose();
         var expired = Assert.Single(Directory.GetFiles(_folder.Path));

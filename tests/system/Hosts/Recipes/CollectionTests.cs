@@ -16,7 +16,7 @@ public abstract class CollectionTests : TwoServers
     private static int Number(byte[] data) => int.Parse(data, CultureInfo.InvariantCulture);
 
     [Fact]
-    public async Task A_counter_loses_no_addition()
+    public async Task A_shared_counter_loses_no_concurrent_increment()
     {
         await using var one = await Connect();
         await using var other = await Connect();
@@ -31,7 +31,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_counter_refuses_a_znode_without_a_number()
+    public async Task A_counter_throws_if_its_znode_data_is_not_a_number()
     {
         await using var client = await Connect();
         await client.CreateAsync("/words", "many"u8.ToArray(), cancellationToken: Cancel);
@@ -71,7 +71,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task Each_item_of_a_queue_goes_to_one_of_the_waiting_clients()
+    public async Task Each_queue_item_is_delivered_to_exactly_one_waiting_client()
     {
         await using var producer = await Connect();
         await using var one = await Connect();
@@ -110,7 +110,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_barrier_opens_for_all_only_when_it_is_removed()
+    public async Task A_barrier_blocks_all_waiters_until_it_is_lifted()
     {
         await using var client = await Connect();
         await using var other = await Connect();
@@ -142,7 +142,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_double_barrier_waits_through_other_events_and_does_not_count_clients_that_gave_up()
+    public async Task A_double_barrier_ignores_data_changes_and_does_not_count_cancelled_participants()
     {
         await using var client = await Connect();
         await using var other = await Connect();
@@ -182,7 +182,7 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
-    public async Task A_participant_that_disappears_blocks_neither_the_others_nor_the_next_round()
+    public async Task A_double_barrier_participant_whose_session_closes_blocks_neither_the_others_nor_the_next_round()
     {
         await using var client = await Connect();
         var other = await Connect();

@@ -41,7 +41,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_counter_reports_additions_with_unknown_outcome()
+    public async Task Under_server_failures_a_counter_includes_each_acknowledged_addition_and_applies_none_twice()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await Connect(ensemble);
@@ -70,7 +70,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_queue_returns_no_item_twice_and_loses_items_only_with_an_unknown_outcome()
+    public async Task Under_server_failures_a_queue_repeats_no_item_and_loses_one_only_if_a_dequeue_throws_UnknownOutcome()
     {
         const int Items = 60;
         using var ensemble = MemoryEnsemble.Start(members: 3);
@@ -138,7 +138,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_waiting_client_gets_an_item_although_those_ahead_lost_their_sessions()
+    public async Task A_queue_waiter_gets_the_next_item_after_the_session_of_the_waiter_ahead_of_it_expires()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await Connect(ensemble);
@@ -155,7 +155,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_waiting_client_continues_to_wait_when_its_watch_is_removed()
+    public async Task Barrier_and_queue_waiters_set_their_watch_again_when_it_is_removed()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);
@@ -225,7 +225,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_member_whose_session_has_ended_joins_the_group_again()
+    public async Task A_group_member_rejoins_after_its_session_expires()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var wire = new BreakableTransport(new MemoryTransport(ensemble));
@@ -272,7 +272,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task A_cached_subtree_with_too_many_events_is_read_again()
+    public async Task A_tree_cache_reloads_when_its_watch_event_queue_overflows()
     {
         const int Last = 200;
         using var ensemble = MemoryEnsemble.Start();
@@ -288,7 +288,7 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task Cancelling_without_a_server_leaves_nothing_behind()
+    public async Task Cancelling_barrier_and_queue_waits_while_the_server_is_paused_leaves_no_ephemerals()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);

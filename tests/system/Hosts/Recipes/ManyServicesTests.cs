@@ -9,7 +9,7 @@ namespace Quorate.Tests.Hosts.Recipes;
 public sealed class ManyServicesTests
 {
     [Fact]
-    public async Task Looking_up_one_service_does_not_visit_the_others()
+    public async Task The_cost_of_looking_up_one_service_does_not_grow_with_the_number_of_services()
     {
         const int Services = 1000;
         var cancel = TestContext.Current.CancellationToken;

@@ -28,7 +28,7 @@ public sealed class RecentChangesTests
         });
 
     [Fact]
-    public void A_reader_compares_only_the_paths_that_it_missed_until_they_exceed_a_quarter_of_the_cache()
+    public void RecentChanges_lists_the_changed_paths_only_until_they_exceed_a_quarter_of_the_cached_znodes()
     {
         var changes = RecentChanges.None;
         for (var missed = 1; missed <= 30; missed++)

@@ -57,7 +57,7 @@ public sealed class RetentionTests : IAsyncDisposable
     }
 
     [Theory, MemberData(nameof(Uses))]
-    public async Task Repeated_use_leaves_nothing_behind(string use)
+    public async Task Repeated_use_of_a_client_feature_leaks_no_objects_timers_or_watches(string use)
     {
         await Start(use);
         var churn = await RecipeChurn.Open(Connection, Get<ServiceRegistry>(), Cancel);

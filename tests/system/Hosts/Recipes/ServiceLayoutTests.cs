@@ -14,7 +14,7 @@ namespace Quorate.Tests.Hosts.Recipes;
 public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixture), IClassFixture<QuorateFixture>
 {
     [Fact]
-    public async Task Curator_and_the_registry_find_the_instances_of_each_other()
+    public async Task Curator_and_ServiceRegistry_discover_each_others_instances()
     {
         Tools.NeedCuratorDiscovery();
         await using var connection = Connection();
@@ -41,7 +41,7 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
     }
 
     [Fact]
-    public async Task An_instance_of_Spring_Cloud_is_found_unless_it_is_out_of_service()
+    public async Task A_Spring_Cloud_instance_is_discovered_unless_it_is_out_of_service()
     {
         foreach (var status in (string[])["UP", "OUT_OF_SERVICE"])
             await Put($"/services/stock/{status}", $$$"""
@@ -56,7 +56,7 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
     }
 
     [Fact]
-    public async Task The_providers_of_Dubbo_are_found_by_the_names_of_their_znodes()
+    public async Task Dubbo_providers_are_discovered_from_the_URLs_in_their_znode_names()
     {
         foreach (var name in (string[])[
             "providers/dubbo%3A%2F%2F10.0.0.8%3A20880%2Fshop.Stock%3Fmethods%3Dget%2Cput%26owner%3Da+b%26release%3D",
@@ -80,7 +80,7 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
     [InlineData("5 3 0", "01")]
     [InlineData("-1 1", "1")]
     [InlineData("0 0", "01")]
-    public async Task A_provider_of_Dubbo_with_weight_0_gets_no_calls_while_others_have_a_weight(string weights, string called)
+    public async Task A_Dubbo_provider_with_weight_0_gets_no_calls_while_another_has_a_positive_weight(string weights, string called)
     {
         foreach (var (host, weight) in weights.Split(' ').Index())
             await Put($"/dubbo/shop.Stock/providers/{Uri.EscapeDataString($"tri://10.0.0.{host}:50051?weight={weight}")}", "");
@@ -94,7 +94,7 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
     }
 
     [Fact]
-    public async Task Each_unreadable_entry_is_logged_once_and_hides_no_other_entry()
+    public async Task Each_unreadable_service_instance_is_logged_once_and_valid_instances_are_still_discovered()
     {
         string[] entries =
         [

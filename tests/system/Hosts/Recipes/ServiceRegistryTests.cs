@@ -44,7 +44,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 
     [Fact]
-    public async Task The_end_of_a_session_removes_its_instances()
+    public async Task Closing_a_session_removes_the_service_instances_that_it_registered()
     {
         await using var callers = Connection();
         var connection = Connection();
@@ -58,7 +58,7 @@ public abstract class ServiceRegistryTests : TwoServers
     [Theory]
     [InlineData(ServiceLayout.Quorate)]
     [InlineData(ServiceLayout.Curator)]
-    public async Task Callers_see_updates_and_do_not_keep_a_cleanly_stopped_instance_as_a_suspect(ServiceLayout layout)
+    public async Task A_service_view_sees_instance_updates_and_forgets_a_cleanly_stopped_instance_entirely(ServiceLayout layout)
     {
         await using var callers = Connection();
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
@@ -81,7 +81,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 
     [Fact]
-    public async Task After_a_reconnect_a_view_reads_only_what_has_changed()
+    public async Task After_a_reconnect_a_service_view_rereads_only_the_changed_instances()
     {
         await using var connection = Connection();
         var registry = new ServiceRegistry(connection);
@@ -126,7 +126,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 
     [Fact]
-    public async Task A_fast_restart_replaces_the_former_instance()
+    public async Task A_restarted_instance_takes_over_its_registration_from_a_session_that_is_still_open()
     {
         await using var former = Connection();
         await using var left = await new ServiceRegistry(former).RegisterAsync(Order(1, "one"), Cancel);
@@ -153,7 +153,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 
     [Fact]
-    public async Task Addresses_as_plain_text_are_understood_and_other_data_is_ignored()
+    public async Task Discovery_accepts_plain_text_addresses_and_ignores_unparsable_instance_data()
     {
         await using var client = await Connect();
         foreach (var path in (string[])["/services", "/services/s"])
@@ -168,7 +168,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 
     [Fact]
-    public async Task An_invalid_name_a_relative_endpoint_and_a_missing_permission_are_rejected()
+    public async Task The_registry_throws_on_an_invalid_service_name_a_relative_endpoint_or_a_missing_permission()
     {
         await using var connection = Connection();
         var registry = new ServiceRegistry(connection);

@@ -27,7 +27,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task An_instance_stays_registered_when_sessions_end()
+    public async Task A_service_instance_registers_again_after_each_session_expiry()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var wire = new BreakableTransport(new MemoryTransport(ensemble));
@@ -71,7 +71,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task A_registration_refused_for_too_many_requests_is_repeated()
+    public async Task A_registration_rejected_by_MaxOutstandingRequests_is_retried()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = new QuorateConnection(At(ensemble) with { MaxOutstandingRequests = 1 });
@@ -88,7 +88,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task A_caller_whose_session_has_ended_still_sees_changes()
+    public async Task A_service_view_keeps_following_changes_after_its_session_expires()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var connection = new QuorateConnection(At(ensemble));
@@ -145,7 +145,7 @@ public class ServiceRegistryUnderFaults
     }
 
     [Fact]
-    public async Task Disposing_without_a_server_returns_and_the_instance_disappears_later()
+    public async Task Disposing_a_registration_during_an_outage_does_not_hang_and_the_instance_is_removed_later()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var connection = new QuorateConnection(At(ensemble));

@@ -10,7 +10,7 @@ public sealed class ServiceViewTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_view_opened_during_an_outage_gets_the_cached_instances_names_and_ejections()
+    public async Task A_view_opened_during_an_outage_uses_cached_instances_and_still_avoids_an_unreachable_one()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var connection = Connect(ensemble);
@@ -57,7 +57,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task After_a_partition_the_instances_are_suspects_until_they_or_others_register_their_addresses()
+    public async Task Instances_that_expire_in_a_partition_stay_as_fallbacks_until_their_address_is_registered_again()
     {
         using var ensemble = MemoryEnsemble.Start();
         var (toInstances, toCaller) = (Wire(ensemble), Wire(ensemble));
@@ -92,7 +92,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task A_suspect_is_dropped_after_SuspectTimeout_even_without_calls()
+    public async Task A_vanished_instance_is_forgotten_after_SuspectTimeout_even_if_the_view_is_idle()
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var callers = Connect(ensemble);
@@ -106,7 +106,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task A_caller_starts_from_the_disk_unless_the_list_is_too_old_or_corrupt()
+    public async Task During_an_outage_discovery_starts_from_the_disk_cache_unless_it_is_too_old_or_corrupt()
     {
         using var folder = new TempFolder();
         using var ensemble = MemoryEnsemble.Start();
@@ -148,7 +148,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task Each_ensemble_gets_its_own_file_in_a_common_directory()
+    public async Task Clusters_that_share_a_service_cache_directory_get_separate_files()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -164,7 +164,7 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public async Task A_new_cache_directory_is_closed_to_other_users()
+    public async Task A_new_service_cache_directory_is_accessible_only_to_its_owner()
     {
         using var folder = new TempFolder();
         using var ensemble = MemoryEnsemble.Start();
@@ -181,12 +181,12 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
-    public void The_reason_for_an_unreadable_instance_does_not_quote_its_data() => Assert.Equal(
+    public void The_error_for_a_malformed_instance_does_not_echo_its_untrusted_data() => Assert.Equal(
         "Its JSON is malformed.",
         ServiceEntry.Decode(ServiceLayout.Curator, "orders", "1", "{\"a\":tru\e]0;title\a\nforged}"u8.ToArray()).Fault);
 
     [Fact]
-    public async Task A_caller_starts_from_a_read_only_member_and_then_follows_the_majority()
+    public async Task Without_a_quorum_discovery_uses_a_read_only_member_and_catches_up_when_the_quorum_returns()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Settings = new() { ReadOnlyMode = true } }, members: 3);
         await using var instances = Connect(ensemble);

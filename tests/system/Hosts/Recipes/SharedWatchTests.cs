@@ -30,7 +30,7 @@ public sealed class SharedWatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_last_of_two_recipes_removes_the_watch()
+    public async Task A_watch_shared_by_two_recipes_is_removed_only_when_both_release_it()
     {
         var first = await Watch("/a");
         var second = await Watch("/a");
@@ -60,7 +60,7 @@ public sealed class SharedWatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_holder_still_sees_its_znode_deleted_after_a_recipe_stops_watching_it()
+    public async Task A_lock_holder_still_notices_the_deletion_of_its_znode_after_another_recipe_stops_watching_it()
     {
         await using var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
         (await Watch(lease.HolderPath)).Dispose();
@@ -69,7 +69,7 @@ public sealed class SharedWatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watch_that_is_given_up_during_an_outage_is_removed_after_it()
+    public async Task A_watch_released_while_disconnected_is_removed_after_the_reconnect()
     {
         var recipe = await Watch("/a");
         _network.Cut();

@@ -21,7 +21,7 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     [Fact]
-    public async Task The_cache_has_a_subtree_and_follows_its_changes()
+    public async Task A_tree_cache_loads_a_subtree_and_follows_its_changes()
     {
         await using var client = await Connect();
         foreach (var path in (string[])["/t", "/t/a", "/t/a/x", "/t/b", "/tt"])
@@ -42,7 +42,7 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     [Fact]
-    public async Task Changes_begin_with_the_existing_znodes_and_a_slow_reader_misses_none()
+    public async Task ReadChanges_first_reports_existing_znodes_as_added_and_loses_no_change_for_a_slow_reader()
     {
         await using var connection = Connection();
         string[] existing = ["/t", .. Enumerable.Range(10, 20).Select(static number => $"/t/{number}")];
@@ -92,7 +92,7 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     [Fact]
-    public async Task A_depth_excludes_deeper_znodes()
+    public async Task A_tree_cache_omits_znodes_below_its_depth_limit()
     {
         await using var client = await Connect();
         await client.CreateAsync("/d", cancellationToken: Cancel);
@@ -107,7 +107,7 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     [Fact]
-    public async Task Changes_during_a_lost_connection_are_found_afterwards()
+    public async Task A_tree_cache_catches_up_on_changes_made_while_it_was_disconnected()
     {
         await using var client = await Connect();
         await client.CreateAsync("/t", cancellationToken: Cancel);
@@ -133,7 +133,7 @@ public abstract class TreeCacheTests : TwoServers
     /// must never show only one of the two updates.
     /// </summary>
     [Fact]
-    public async Task A_snapshot_shows_the_tree_at_one_moment()
+    public async Task A_consistent_snapshot_never_shows_half_of_a_transaction()
     {
         const int Last = 300;
         await using var client = await Connect();
@@ -159,7 +159,7 @@ public abstract class TreeCacheTests : TwoServers
     }
 
     [Fact]
-    public async Task A_root_that_cannot_be_read_is_reported()
+    public async Task Opening_a_tree_cache_on_an_unreadable_root_throws_NoAuth()
     {
         await using var owner = await Connect();
         await owner.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);

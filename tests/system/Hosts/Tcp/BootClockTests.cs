@@ -27,7 +27,7 @@ public class BootClockTests
     [Theory]
     [InlineData("client")]
     [InlineData("server")]
-    public void The_clock_shows_how_long_the_computer_has_been_up_including_suspension(string whose)
+    public void The_clock_matches_the_system_uptime_including_time_spent_suspended(string whose)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux tells its uptime in /proc/uptime.");
         var isOwn = File.ReadAllText("/proc/self/mountinfo").Contains("/proc/uptime", StringComparison.Ordinal);
@@ -47,13 +47,13 @@ public class BootClockTests
     [Theory]
     [InlineData(typeof(BootTime))]
     [InlineData(typeof(SystemClock))]
-    public void No_native_function_of_a_host_suppresses_the_GC_transition(Type clock) =>
+    public void No_PInvoke_in_the_client_or_server_uses_SuppressGCTransition(Type clock) =>
         Assert.DoesNotContain(
             clock.Assembly.DefinedTypes.SelectMany(static type => type.DeclaredMethods),
             static method => method.GetCustomAttribute<SuppressGCTransitionAttribute>() is not null);
 
     [Fact]
-    public void A_clock_that_stops_during_suspension_is_advanced_when_the_wall_clock_jumps()
+    public void The_emulated_boot_clock_counts_a_forward_wall_clock_jump_as_a_suspend()
     {
         Assert.Equal(7 * Second, Clock.Read());
         Pass(2 * Second);
@@ -68,7 +68,7 @@ public class BootClockTests
     }
 
     [Fact]
-    public void A_clock_that_counts_suspension_is_not_changed()
+    public void The_emulated_boot_clock_adds_nothing_if_the_monotonic_clock_already_counts_a_suspend()
     {
         Assert.Equal(7 * Second, Clock.Read());
         Pass(3600 * Second);
@@ -76,7 +76,7 @@ public class BootClockTests
     }
 
     [Fact]
-    public void A_wall_clock_that_is_set_back_has_no_effect_and_hides_no_later_suspension()
+    public void The_emulated_boot_clock_ignores_a_backward_wall_clock_jump_and_still_detects_a_later_suspend()
     {
         Assert.Equal(7 * Second, Clock.Read());
         _wall -= 86_400 * Second;

@@ -51,7 +51,7 @@ public sealed class ClientMemoryTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(Herd)]
-    public async Task Slow_clients_that_ask_for_more_than_the_budget_are_all_served(int znodes)
+    public async Task Slow_readers_are_all_served_even_if_their_replies_together_exceed_the_memory_budget(int znodes)
     {
         await using var server = await Start(16 << 20, patience: TimeSpan.FromMinutes(10));
         using var other = await Other(server);
@@ -62,7 +62,7 @@ public sealed class ClientMemoryTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task Clients_that_do_not_read_are_evicted_for_a_client_that_reads()
+    public async Task Clients_that_never_read_their_replies_are_disconnected_to_free_memory_for_one_that_does()
     {
         await using var server = await Start(24 << 20, patience: TimeSpan.FromSeconds(8));
         using var other = await Other(server);
@@ -78,7 +78,7 @@ public sealed class ClientMemoryTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(Clients)]
-    public async Task Unread_events_use_a_limited_amount_of_memory(int clients)
+    public async Task A_client_that_does_not_read_its_watch_events_is_disconnected_to_bound_memory(int clients)
     {
         await using var server = await Start(4 << 20);
         using var other = await Other(server);
@@ -148,7 +148,7 @@ public sealed class ClientMemoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Writers_that_the_server_pauses_keep_their_connections()
+    public async Task Writers_paused_by_backpressure_are_not_disconnected()
     {
         const int Writes = 200, ReplyBytes = 4 + 16 + 68;
         await using var server = await Start(8 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);

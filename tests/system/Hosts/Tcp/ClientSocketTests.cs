@@ -57,7 +57,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public void The_first_input_has_the_address_of_the_client()
+    public void A_new_connection_posts_ClientOpened_with_the_clients_address()
     {
         var input = Next();
         Assert.Equal(InputKind.ClientOpened, input.Kind);
@@ -67,7 +67,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public void The_thread_that_receives_mntr_does_not_count_the_descriptors()
+    public void Mntr_does_not_count_file_descriptors_on_the_thread_that_receives_it()
     {
         using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
         client.Connect(_listener.LocalEndPoint!);
@@ -116,7 +116,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public void Many_frames_received_together_are_one_input()
+    public void Frames_received_together_are_posted_to_the_kernel_as_one_input()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _client.Send([.. Frame(10, 1), .. Frame(20, 2), .. Frame(30, 3)]);
@@ -144,7 +144,7 @@ public abstract class ClientSocketTests : IDisposable
     [InlineData(0)]
     [InlineData(FrameBytesMax + 1)]
     [InlineData(int.MaxValue)]
-    public void An_invalid_length_ends_the_connection_after_the_frames_before_it(int length)
+    public void An_invalid_frame_length_closes_the_connection_after_earlier_frames_are_delivered(int length)
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         var bad = new byte[4];
@@ -174,7 +174,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public void Received_bytes_that_wait_to_be_processed_are_limited()
+    public void A_socket_stops_reading_while_too_many_of_its_received_bytes_are_unprocessed()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         var sending = Task.Run(() =>
@@ -203,7 +203,7 @@ public abstract class ClientSocketTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_close_further_input_is_dropped_and_the_end_is_reported_once()
+    public async Task Closing_a_paused_socket_sends_its_pending_output_and_posts_ClientClosed_once()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _socket.SetPaused(PauseReasons.Kernel, true);

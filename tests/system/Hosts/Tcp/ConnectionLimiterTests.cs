@@ -10,7 +10,7 @@ public class ConnectionLimiterTests
     private static readonly IPAddress Two = IPAddress.Parse("10.0.0.2");
 
     [Fact]
-    public void An_address_over_its_limit_is_refused_and_others_are_not()
+    public void MaxClientCnxns_rejects_connections_only_from_the_address_that_reached_it()
     {
         var limiter = new ConnectionLimiter(2, 100);
         Assert.Null(limiter.Enter(One));
@@ -23,7 +23,7 @@ public class ConnectionLimiterTests
     }
 
     [Fact]
-    public void A_connection_is_refused_exactly_if_a_limit_is_reached() =>
+    public void A_connection_is_rejected_if_and_only_if_the_per_address_or_total_limit_is_reached() =>
         Gen.Select(Gen.Int[0, 3], Gen.Int[1, 6], Gen.Select(Gen.Bool.Select(static first => first ? One : Two), Gen.Bool).Array[0, 40])
             .Sample(static (perAddress, all, steps) =>
             {
@@ -44,7 +44,7 @@ public class ConnectionLimiterTests
             });
 
     [Fact]
-    public void At_the_limit_for_all_addresses_every_connection_is_refused()
+    public void MaxCnxns_rejects_connections_from_any_address_until_one_closes()
     {
         var limiter = new ConnectionLimiter(0, 2);
         Assert.Null(limiter.Enter(One));

@@ -6,7 +6,7 @@ namespace Quorate.Tests.Hosts.Tcp;
 public class DataFolderTests
 {
     [Fact]
-    public void A_missing_folder_is_created()
+    public void Missing_data_and_journal_directories_are_created()
     {
         using var folder = new TempFolder();
         using var data = new DataFolder(folder["a/b"], folder["log"]);
@@ -27,7 +27,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_second_server_is_rejected_with_the_pid_of_the_lock_holder()
+    public void A_second_server_on_the_same_data_directory_is_rejected_with_the_pid_of_the_first()
     {
         using var folder = new TempFolder();
         using var first = new DataFolder(folder.Path, folder.Path);
@@ -37,7 +37,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_folder_stays_locked_when_its_files_are_deleted()
+    public void A_data_directory_stays_locked_even_if_its_lock_file_is_deleted()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux locks the folder itself");
         using var folder = new TempFolder();
@@ -70,7 +70,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_log_folder_is_locked_too()
+    public void Two_servers_cannot_share_a_dataLogDir()
     {
         using var folder = new TempFolder();
         using var first = new DataFolder(folder["a"], folder["log"]);
@@ -80,7 +80,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_folder_is_free_again_when_its_server_has_ended()
+    public void A_data_directory_can_be_locked_again_after_its_lock_is_released()
     {
         using var folder = new TempFolder();
         new DataFolder(folder.Path, folder.Path).Dispose();
@@ -90,7 +90,7 @@ public class DataFolderTests
     [Theory]
     [InlineData("data")]
     [InlineData("log")]
-    public void ZooKeepers_data_is_never_served_as_an_empty_tree(string where)
+    public void A_directory_with_unimported_ZooKeeper_data_is_rejected_with_the_import_command(string where)
     {
         using var folder = new TempFolder();
         Directory.CreateDirectory(folder[$"{where}/version-2"]);
@@ -119,7 +119,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void Nearby_ZooKeeper_data_does_not_block_an_import_a_populated_directory_or_a_sibling()
+    public void Nearby_ZooKeeper_data_is_tolerated_during_an_import_after_an_import_or_in_a_sibling_directory()
     {
         using var folder = new TempFolder();
         Directory.CreateDirectory(folder["volume/version-2"]);
@@ -141,7 +141,7 @@ public class DataFolderTests
     }
 
     [Fact]
-    public void A_folder_that_cannot_be_created_is_refused()
+    public void A_data_directory_that_cannot_be_created_prevents_startup()
     {
         using var folder = new TempFolder();
         folder.Write("file", "");

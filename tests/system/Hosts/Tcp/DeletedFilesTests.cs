@@ -42,7 +42,7 @@ public sealed class DeletedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_is_open_elsewhere_keeps_its_data()
+    public async Task A_deleted_file_is_not_truncated_while_another_reader_has_it_open()
     {
         using var reader = Open(FileMode.Open, FileAccess.Read);
         await DeleteAndClose();
@@ -50,7 +50,7 @@ public sealed class DeletedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_with_another_hard_link_keeps_its_data()
+    public async Task A_deleted_file_is_not_truncated_if_it_has_another_hard_link()
     {
         FileSync.Copy(_folder["file"], _folder["link"], mayChange: false);
         await DeleteAndClose();

@@ -47,7 +47,7 @@ public sealed class DiagnosisTests : IDisposable
     [Theory]
     [InlineData("superUser.2", "superUser"), InlineData("zookeeper.superUser.2", "superUser"), InlineData("zookeeper.skipACL", "skipACL")]
     [InlineData("QUORATE_CLOSED", "quorate.closed"), InlineData("QUORATE_SERVER_2", "server.2"), InlineData("unknown", "unknown")]
-    public void Other_spellings_of_a_key_map_to_its_canonical_name(string name, string key) => Assert.Equal(key, ZooConfig.KeyOf(name));
+    public void Configuration_key_aliases_map_to_the_canonical_name(string name, string key) => Assert.Equal(key, ZooConfig.KeyOf(name));
 
     [Fact]
     public void Each_canonical_key_name_maps_to_itself() =>
@@ -55,7 +55,7 @@ public sealed class DiagnosisTests : IDisposable
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void A_member_must_not_restart_with_another_id(bool isReconfigured)
+    public void The_restart_check_rejects_a_configuration_that_changes_the_members_id(bool isReconfigured)
     {
         var now = FirstOfThree("127.0.0.1");
         var next = now with { Settings = now.Settings with { Id = new(2) } };
@@ -64,7 +64,7 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
-    public void A_member_that_listens_for_clients_only_on_loopback_differs_from_the_others()
+    public void Status_reports_a_member_that_listens_for_clients_only_on_loopback_while_others_do_not()
     {
         var members = ((string[])["203.0.113.1:2181", "127.0.0.1:2181"]).Select(static (open, i) => new MemberStatus
         {
@@ -110,7 +110,7 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
-    public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
+    public void The_error_for_an_empty_trust_store_says_that_it_is_empty_instead_of_blaming_the_password() => Assert.EndsWith(
         "the file is empty.",
         Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(_folder.Write("ca.pem", ""), null, "ssl.trustStore")).Message,
         StringComparison.Ordinal);
@@ -120,7 +120,7 @@ public sealed class DiagnosisTests : IDisposable
     [InlineData("host1", "10.0.0.1", false)]
     [InlineData("localhost", "127.0.0.1", false)]
     [InlineData("127.0.0.1", "127.0.0.1", false)]
-    public void A_host_name_with_a_loopback_address_is_a_problem(string host, string address, bool isProblem)
+    public void Status_reports_a_member_host_name_that_resolves_to_a_loopback_address(string host, string address, bool isProblem)
     {
         var waiting = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [] };
         Assert.Equal(isProblem, EnsembleRules.CheckSetup(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address), []).Any());
@@ -132,7 +132,7 @@ public sealed class DiagnosisTests : IDisposable
     [InlineData("*:2181", false, false)]
     [InlineData("", false, false)]
     [InlineData("*:2182", true, false)]
-    public void A_client_port_that_differs_from_the_member_list_is_a_problem(string bound, bool isChanged, bool isProblem)
+    public void Status_reports_a_client_port_that_differs_from_the_members_server_line(string bound, bool isChanged, bool isProblem)
     {
         _folder.Write("myid", "1");
         var options = new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""

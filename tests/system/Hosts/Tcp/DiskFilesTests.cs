@@ -40,7 +40,7 @@ public sealed class DiskFilesTests : IDisposable
 
     [Theory]
     [InlineData("log"), InlineData("log/set-aside")]
-    public void Reading_a_set_aside_directory_also_finds_the_set_aside_journal(string named)
+    public void Opening_the_set_aside_copy_of_a_data_directory_also_finds_the_journal_copy_in_dataLogDir(string named)
     {
         foreach (var file in (DiskFile[])[Superblock, Journal])
         {
@@ -53,7 +53,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void Only_the_newest_segment_keeps_its_reserved_space()
+    public void Only_the_newest_journal_segment_keeps_its_preallocated_disk_space()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "requires the blocks of files");
         var (second, third) = (Journal with { Number = 0x2b }, Journal with { Number = 0x2c });
@@ -113,7 +113,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void The_journal_is_in_the_log_folder_and_all_other_files_in_the_data_folder()
+    public void The_journal_and_tail_mark_go_to_dataLogDir_and_all_other_files_to_dataDir()
     {
         foreach (var kind in Enum.GetValues<DiskFileKind>())
             _files.Write(new(kind, kind > DiskFileKind.TailMark ? 0x2aUL : 0), 0, ["x"u8.ToArray()]);
@@ -124,7 +124,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_listing_is_ordered_and_omits_foreign_files()
+    public void Listing_the_data_files_sorts_them_and_omits_unrecognized_or_misplaced_files()
     {
         _files.Write(new(DiskFileKind.Snapshot, 7), 0, ["12345"u8.ToArray()]);
         _files.Write(Journal, 0, ["1"u8.ToArray()]);
@@ -146,7 +146,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void Dropping_a_missing_file_succeeds()
+    public void Deleting_a_missing_file_succeeds()
     {
         _files.Write(Journal, 0, ["1"u8.ToArray()]);
         Assert.Equal(DiskOutcome.Done, _files.Drop(Journal));
@@ -165,7 +165,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void After_a_failed_flush_no_change_of_any_file_succeeds()
+    public void After_a_failed_flush_all_later_writes_flushes_and_deletes_fail()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "/dev/null can be written, and flushing it fails: on Linux");
         File.CreateSymbolicLink(_folder["superblock"], "/dev/null");
@@ -178,7 +178,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_new_file_waits_only_for_the_deleted_files_of_its_own_device()
+    public void Creating_a_file_first_frees_the_space_of_deleted_files_only_on_the_same_device()
     {
         const string OtherDevice = "/dev/shm";
         var ownDevice = FileStatus.Of(_folder.Path)?.Identity.Device;
@@ -216,7 +216,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_series_of_small_records_rarely_changes_the_length_of_its_segment()
+    public void Padding_keeps_most_small_journal_writes_from_changing_the_file_length()
     {
         var lengths = new HashSet<long>();
         for (var i = 0; i < 500; i++)
@@ -228,7 +228,7 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
-    public void Padding_never_covers_written_bytes_and_stays_within_the_segment()
+    public void Journal_padding_never_overwrites_data_or_exceeds_the_segment_size()
     {
         var length = Gen.Frequency((30, Gen.Int[1, 4096]), (1, Gen.Int[4097, 200_000]));
         Gen.Select(length, Gen.Int[0, 9]).Array[1, 400].Sample(writes =>

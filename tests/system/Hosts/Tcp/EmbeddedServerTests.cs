@@ -11,7 +11,7 @@ namespace Quorate.Tests.Hosts.Tcp;
 public sealed class EmbeddedServerTests
 {
     [Fact]
-    public Task Options_for_a_JVM_in_the_environment_are_not_read() => OwnProcess.Run(static () =>
+    public Task An_embedded_server_ignores_JVM_options_in_the_environment() => OwnProcess.Run(static () =>
     {
         Environment.SetEnvironmentVariable("JAVA_TOOL_OPTIONS", "-Dzookeeper.audit.enable=true");
         var builder = Host.CreateEmptyApplicationBuilder(new());
@@ -20,7 +20,7 @@ public sealed class EmbeddedServerTests
     });
 
     [Fact]
-    public async Task The_process_wide_certificate_chain_screen_is_installed_only_on_request()
+    public async Task The_process_wide_OpenSSL_certificate_check_is_installed_only_if_ScreensCertificates_is_set()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && NativeLibrary.TryLoad("libssl.so.3", out _), "requires OpenSSL 3");
         await OwnProcess.Run(static async () =>
@@ -33,7 +33,7 @@ public sealed class EmbeddedServerTests
     }
 
     [Fact]
-    public async Task The_certificate_chain_screen_is_also_installed_for_a_peer_port_with_a_secret()
+    public async Task ScreensCertificates_installs_the_OpenSSL_check_even_if_only_a_peer_secret_is_configured()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && NativeLibrary.TryLoad("libssl.so.3", out _), "requires OpenSSL 3");
         await OwnProcess.Run(static async () =>

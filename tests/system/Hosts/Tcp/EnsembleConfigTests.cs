@@ -32,7 +32,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData(Three, "quorate.peerSecretFile")]
     [InlineData(Far + "quorate.peerInsecure=true\n", "quorate.peerSecretFile")]
     [InlineData("", "it needs server lines")]
-    public void The_autopilot_needs_members_that_authenticate(string lines, string advice)
+    public void Autopilot_is_rejected_without_server_lines_and_peer_authentication(string lines, string advice)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Read(lines + "clientPort=2181\nquorate.autopilot=true\n", myid: "1"));
         Assert.Contains(advice, refusal.Message, StringComparison.Ordinal);
@@ -43,7 +43,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("quorate.founders=1", false)]
     [InlineData("quorate.founders=1,2,3,4", false)]
     [InlineData("", false)]
-    public void Desired_members_may_bootstrap_a_cluster_only_if_they_match_quorate_founders(string founders, bool mayFound)
+    public void A_members_file_may_bootstrap_a_cluster_only_if_its_servers_match_quorate_founders(string founders, bool mayFound)
     {
         const string Common = "clientPort=2181\nquorate.autopilot=true\nquorate.peerSecret=members-of-the-same-test\n";
         var file = _folder.Write("members", Three + founders);
@@ -86,7 +86,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void Roles_client_ports_names_and_brackets_are_parsed()
+    public void Server_lines_accept_roles_client_ports_host_names_and_bracketed_IPv6_addresses()
     {
         var options = Read(
             "server.10=[::1]:2881:3881:participant;[::]:2181\nserver.3=LocalHost:2882:3882:Observer;127.0.0.1:2182\n"
@@ -130,7 +130,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("1", LogLevel.Information, "listens for members on all addresses", "", null)]
     [InlineData("2", LogLevel.Warning, "only members on the same machine can reach localhost, but server.2 is at two",
         "localhost:2888:3888", "two")]
-    public void Among_remote_members_localhost_is_a_wildcard_in_the_servers_own_line_and_a_warning_elsewhere(
+    public void In_a_multi_host_cluster_localhost_means_all_addresses_in_the_own_server_line_and_warns_in_other_lines(
         string myid, LogLevel level, string words, string listed, string? host)
     {
         var options = Read(Far.Replace("one", "localhost", StringComparison.Ordinal) + "clientPort=1\nquorate.peerInsecure=true\n", myid);
@@ -151,11 +151,11 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("[::1", null)]
     [InlineData("[::1]", null)]
     [InlineData("[::1]1", null)]
-    public void A_peer_address_is_a_host_and_the_first_port(string text, string? shown) =>
+    public void Parsing_a_peer_address_keeps_the_host_and_quorum_port_and_drops_the_election_port(string text, string? shown) =>
         Assert.Equal(shown, PeerAddress.TryParse(text, out var address) ? address.ToString() : null);
 
     [Fact]
-    public void The_client_port_of_a_server_line_applies_and_must_not_contradict_the_key()
+    public void The_client_port_in_a_server_line_is_used_and_must_not_contradict_clientPort()
     {
         const string Lines = "server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:3:4;2182\n";
         Assert.Equal((null, 2182), (Read(Lines, "2").Clients!.Host, Read(Lines, "2").Clients!.Port));
@@ -174,7 +174,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void A_single_server_line_is_an_ensemble_of_one_unless_standalone_is_disabled()
+    public void A_single_server_line_configures_a_standalone_server_unless_standaloneEnabled_is_false()
     {
         const string Line = "server.7=10.0.0.1:2888:3888\nclientPort=2181\n";
         var alone = Read(Line, myid: null);
@@ -200,7 +200,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("0", "myid: \"0\" is not allowed: expected this server's id")]
     [InlineData("256", "myid: \"256\" is not allowed: expected this server's id")]
     [InlineData("4", "myid contains 4, but there is no line server.4, only server.1, server.2, server.3. ")]
-    public void A_bad_myid_is_refused_by_name_with_the_remedy(string? myid, string words)
+    public void The_error_for_a_missing_or_invalid_myid_names_the_file_and_the_remedy(string? myid, string words)
     {
         Refuses(Three + "clientPort=1\n", myid, words);
         Refuses(Three + "clientPort=1\n", myid, _folder["myid"]);
@@ -211,10 +211,10 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData("server.1=a:1:2\nserver.2=A:1:3", "server.2=A:1:3 is not allowed: server.1 has the same host and port")]
     [InlineData("server.1=a:1:2\nserver.01=b:1:2", "member 1 is defined twice")]
     [InlineData("peerType=observer", "there are no server lines")]
-    public void Lines_that_contradict_each_other_are_refused(string lines, string words) => Refuses(lines + "\nclientPort=1\n", "1", words);
+    public void Contradictory_server_lines_are_rejected(string lines, string words) => Refuses(lines + "\nclientPort=1\n", "1", words);
 
     [Fact]
-    public void Too_many_voters_or_addresses_are_refused()
+    public void More_than_32_voters_or_3000_bytes_of_member_addresses_are_rejected()
     {
         var lines = string.Concat(Enumerable.Range(1, 33).Select(i => $"server.{i}=127.0.0.1:{i}:1\n"));
         Refuses(lines + "clientPort=1\n", "1", "there are 33 participants, but at most 32 are allowed");
@@ -225,7 +225,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void The_role_of_the_server_line_applies_and_another_peerType_causes_a_warning()
+    public void The_role_in_a_server_line_overrides_a_conflicting_peerType_with_a_warning()
     {
         var options = Read(Three + "clientPort=1\npeerType=observer\n", "1");
         Assert.False(options.Settings.Ensemble[0].IsObserver);
@@ -235,7 +235,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void Server_lines_may_be_in_a_dynamic_file_and_then_nowhere_else()
+    public void With_dynamicConfigFile_server_lines_are_read_from_that_file_and_rejected_in_zoo_cfg()
     {
         var dynamic = _folder.Write("zoo.cfg.dynamic", Three + "version=100000000\n");
         var options = Read($"clientPort=1\ndynamicConfigFile={PropertiesFile.Quote(dynamic)}\n", "3");
@@ -265,7 +265,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void A_bad_secret_is_refused_and_never_shown()
+    public void An_invalid_peer_secret_is_rejected_without_appearing_in_the_error()
     {
         var refusal = Refuses(Far + "clientPort=1\nquorate.peerSecret=short\n", "2",
             "quorate.peerSecret=… is not allowed: expected one secret of at least 16 characters");
@@ -305,7 +305,7 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Fact]
-    public void Members_may_accept_connections_on_every_address_if_configured() =>
+    public void QuorumListenOnAllIPs_binds_the_peer_port_to_all_addresses() =>
         Assert.Null(Read(Three + "clientPort=1\nquorumListenOnAllIPs=true\n", "1").Peers!.Listen.Host);
 
     [Theory]
@@ -317,7 +317,7 @@ public sealed class EnsembleConfigTests : IDisposable
         Refuses("tickTime=2000\nclientPort=1\n" + lines, null, words);
 
     [Fact]
-    public void The_environment_can_set_members_and_the_secret()
+    public void Server_lines_and_the_peer_secret_can_be_set_by_environment_variables()
     {
         _folder.Write("myid", "1");
         var environment = new Hashtable

@@ -51,7 +51,7 @@ public sealed class FloodTests : IDisposable
     }
 
     [Fact]
-    public async Task Closed_connections_leave_nothing_behind()
+    public async Task Abruptly_closed_connections_disappear_from_the_servers_connection_list()
     {
         await using var server = await RunningServer.Start(
             _folder.Path, Cancel, options => options with { Limits = options.Limits with { ConnectionsPerAddress = 0 } });

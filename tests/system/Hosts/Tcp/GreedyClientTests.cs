@@ -58,7 +58,7 @@ public sealed class GreedyClientTests : IDisposable
     }
 
     [Fact]
-    public async Task Reads_that_wait_for_a_write_are_not_all_answered_at_once_when_it_is_applied()
+    public async Task Large_reads_queued_behind_a_write_do_not_exhaust_memory_when_the_write_completes()
     {
         const int Size = 1_000_000, Requests = 900, Greedy = 6;
         await using var server = await RunningServer.Start(_folder.Path, Cancel);

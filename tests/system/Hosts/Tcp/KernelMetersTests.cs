@@ -34,7 +34,7 @@ public sealed class KernelMetersTests : IDisposable
     /// runs without these meters and so cannot catch this one.
     /// </summary>
     [Fact]
-    public void A_server_that_waits_for_its_disk_leaves_no_deadline_in_the_past()
+    public void No_metrics_publication_is_scheduled_while_the_server_is_recovering_from_disk()
     {
         using var meters = new KernelMeters();
         var world = new SoloWorld { SlowDisk = true }.Start();
@@ -48,7 +48,7 @@ public sealed class KernelMetersTests : IDisposable
     /// or already covered by another instrument.
     /// </summary>
     [Fact]
-    public void Each_metric_has_its_own_instrument()
+    public void Each_kernel_metric_is_published_as_an_instrument_that_the_host_does_not_duplicate()
     {
         using var meters = new KernelMeters();
         // Initialize HostMeters now. Its first use creates instruments, which would otherwise modify the list below while it is being

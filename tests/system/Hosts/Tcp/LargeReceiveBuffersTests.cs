@@ -33,7 +33,7 @@ public sealed class LargeReceiveBuffersTests : IDisposable
 
     [Theory]
     [InlineData(Ethernet), InlineData(Jumbo)]
-    public void A_busy_client_takes_the_buffer_of_one_that_sends_little(int segmentBytes)
+    public void A_busy_client_takes_over_the_large_receive_buffer_of_a_mostly_idle_client(int segmentBytes)
     {
         Connect(5, segmentBytes);
         Receive(0, Much, periods: 2);
@@ -54,7 +54,7 @@ public sealed class LargeReceiveBuffersTests : IDisposable
     }
 
     [Fact]
-    public void A_busy_client_keeps_its_buffer_until_it_releases_it()
+    public void A_large_receive_buffer_is_not_taken_from_a_busy_client_until_it_is_released()
     {
         Connect(5, Ethernet);
         for (var i = 0; i < 5; i++)
@@ -66,7 +66,7 @@ public sealed class LargeReceiveBuffersTests : IDisposable
     }
 
     [Fact]
-    public void A_buffer_with_unread_requests_is_not_taken()
+    public void A_large_receive_buffer_is_not_reassigned_while_it_holds_unread_requests()
     {
         Connect(5, Ethernet);
         _sockets[0].Client.Send(new byte[Little]);

@@ -42,7 +42,7 @@ public sealed class LinkKeepAliveTests
     });
 
     [Fact]
-    public void A_link_stays_up_however_rarely_the_peer_sends_or_reads() => Histories.Sample(static ofPeer =>
+    public void Keep_alive_pings_keep_a_link_open_however_rarely_the_peer_sends_or_reads() => Histories.Sample(static ofPeer =>
     {
         var peerActions = ActionsFor(ofPeer.Select(static interval => interval with { Receives = true }));
         var own = ofPeer.Zip(

@@ -11,7 +11,7 @@ public sealed class LoadDetectorTests
     [InlineData(1, 1, false)]
     [InlineData(1, 2, true)]
     [InlineData(2, 1, true)]
-    public void Only_requests_that_could_share_a_batch_count_toward_high_load(uint clients, int requestsPerBatch, bool isHigh)
+    public void Only_pipelined_or_multi_client_requests_count_toward_high_load(uint clients, int requestsPerBatch, bool isHigh)
     {
         Send(clients, requestsPerBatch);
         Assert.Equal(isHigh, _load.IsHigh);
@@ -20,7 +20,7 @@ public sealed class LoadDetectorTests
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
-    public void High_load_lasts_for_another_window(int windows, bool isHigh)
+    public void Load_still_counts_as_high_for_one_measurement_window_after_requests_stop(int windows, bool isHigh)
     {
         Send(clients: 2, requestsPerBatch: 1);
         _load.BeginBatch(Instant.Origin + windows * LoadDetector.Window);

@@ -10,7 +10,7 @@ public sealed class LogPacerTests
     private readonly List<byte> _holds = [];
 
     [Fact]
-    public void A_stalled_log_pauses_writes_once_and_then_drops_lines()
+    public void A_stalled_audit_log_pauses_client_writes_once_and_then_drops_lines()
     {
         var pacer = new LogPacer(BytesMax) { Hold = _holds.Add };
         Assert.Equal(BytesMax / Line + 1, Fill(pacer));
@@ -18,7 +18,7 @@ public sealed class LogPacerTests
     }
 
     [Fact]
-    public void A_log_that_makes_progress_extends_the_write_pause_and_gets_a_larger_queue()
+    public void A_slow_but_progressing_audit_log_extends_the_client_write_pause_and_may_queue_more_lines()
     {
         var pacer = new LogPacer(BytesMax) { Hold = _holds.Add };
         var lines = Fill(pacer);
@@ -28,7 +28,7 @@ public sealed class LogPacerTests
     }
 
     [Fact]
-    public void Writes_are_paused_before_any_line_is_dropped_and_resume_when_the_queue_is_empty() =>
+    public void Client_writes_pause_before_any_log_line_is_dropped_and_resume_when_the_log_queue_is_empty() =>
         Gen.Int[-BytesMax / 4, BytesMax / 2].Array.Sample(static steps =>
         {
             var (waiting, isHeld) = (0, false);

@@ -55,7 +55,7 @@ public sealed class LoginMemoryTests : IDisposable
     /// incomplete request.
     /// </summary>
     [Fact]
-    public async Task Incomplete_logins_have_a_small_budget_and_evict_only_each_other()
+    public async Task Incomplete_logins_have_their_own_memory_budget_and_cannot_evict_an_authenticated_client()
     {
         await using var server = await Start();
         var client = await Open(server, [.. Connect, .. Login, .. LargeWrite[..^1]]);

@@ -58,7 +58,7 @@ public class MailboxTests
     }
 
     [Fact]
-    public void Urgent_messages_may_exceed_the_limit()
+    public void Urgent_messages_are_accepted_even_when_the_mailbox_is_full()
     {
         var box = new Mailbox<Item>(1, 1);
         Assert.True(box.PutUrgent(new(1, 5)));
@@ -67,7 +67,7 @@ public class MailboxTests
     }
 
     [Fact]
-    public async Task A_closed_mailbox_accepts_no_messages_and_returns_those_that_it_has()
+    public async Task A_closed_mailbox_rejects_new_messages_but_still_delivers_queued_ones()
     {
         var box = new Mailbox<Item>(1, 100);
         Assert.True(await box.Put(new(1, 0)));

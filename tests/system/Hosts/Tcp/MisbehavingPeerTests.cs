@@ -78,7 +78,7 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task With_contradicting_member_lists_no_ensemble_starts_until_they_are_corrected(int odd)
+    public async Task A_new_cluster_does_not_form_until_all_members_have_the_same_server_lines(int odd)
     {
         const string Words = ", because its server lines differ. Use the same server lines on all members.";
         foreach (var id in (int[])[1, 2, 3])

@@ -39,7 +39,7 @@ public sealed class PackagedServerTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void The_image_has_its_own_defaults()
+    public void The_container_image_defaults_to_its_data_volume_and_listens_on_all_addresses()
     {
         var options = InImage();
         Assert.Equal(("/data/quorate", "0.0.0.0:2181"), (options.DataDir, $"{options.Clients}"));
@@ -74,7 +74,7 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData("ZOO_DATA_DIR=/volume", "dataDir=/volume"), InlineData("ZOOKEEPER_DATA_DIR=/volume", "dataDir=/volume")]
     [InlineData("QUORATE_CONFIG=/conf/own.cfg", "without /conf/own.cfg")]
     [InlineData("QUORATE_SERVERS=server.1=a:2888:3888 server.2=b:2888:3888", "would run standalone")]
-    public void An_ignored_environment_variable_is_rejected_unless_zoo_cfg_has_the_same_setting(string variable, string words)
+    public void An_unsupported_environment_variable_prevents_startup_unless_zoo_cfg_covers_its_setting(string variable, string words)
     {
         Assert.Contains(words, Assert.Throws<StartRefusedException>(() => InImage(null, variable)).Message, StringComparison.Ordinal);
         var file = "dataDir=/volume\nserver.1=localhost:2888:3888;2181\nserver.2=localhost:2889:3889;2182";
@@ -112,7 +112,7 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData("/data/quorate", null), InlineData("/my volume", null), InlineData("/tmp/volume/data", null)]
     [InlineData("/tmp", Refused), InlineData("/tmp/zookeeper", Refused), InlineData("/tmp/memory", Refused)]
     [InlineData("/datalog", Warned), InlineData("/tmpfiles", Warned), InlineData("/dev/shm/zookeeper", Warned)]
-    public void The_image_rejects_or_warns_of_a_data_directory_that_is_not_on_a_volume(string folder, string? words)
+    public void The_container_image_rejects_or_warns_of_a_data_directory_that_is_not_on_a_volume(string folder, string? words)
     {
         string? warning = null;
         var image = new Package("/data/quorate", ["/tmp"]);
@@ -124,7 +124,7 @@ public sealed class PackagedServerTests : IDisposable
 
     [Theory]
     [InlineData("QUORATE_DATA_DIR"), InlineData("QUORATE_DATA_LOG_DIR")]
-    public void A_link_into_a_temporary_folder_is_refused(string variable)
+    public void A_data_directory_that_is_symlinked_into_a_temporary_directory_is_rejected(string variable)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the packages are for Linux");
         Directory.CreateSymbolicLink(_folder["link"], Directory.CreateDirectory(_folder["tmp"]).FullName);
@@ -140,7 +140,7 @@ public sealed class PackagedServerTests : IDisposable
         Assert.Contains(advice, ServiceSandbox.CheckMount(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
 
     [Fact]
-    public void The_unit_warns_of_a_folder_in_memory_and_refuses_one_that_systemd_deletes()
+    public void Under_systemd_a_data_directory_on_tmpfs_gets_a_warning_and_the_runtime_directory_is_rejected()
     {
         var unit = Package.Of(Variables([$"{Package.TemporaryFoldersVariable}=/tmp", "RUNTIME_DIRECTORY=/run/quorate"]));
         Assert.Contains(
@@ -150,7 +150,7 @@ public sealed class PackagedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_image_does_not_start_empty_on_a_volume_with_ZooKeeper_data()
+    public async Task The_container_image_refuses_to_start_with_an_empty_tree_on_a_volume_with_ZooKeeper_data()
     {
         Directory.CreateDirectory(_folder["zookeeper/version-2"]);
         _folder.Write("zookeeper/version-2/snapshot.0", "");
@@ -163,7 +163,7 @@ public sealed class PackagedServerTests : IDisposable
     [Theory]
     [InlineData("quorate", "own", true), InlineData("own", "quorate", true), InlineData("own", "quorate/", true)]
     [InlineData("quorate.old", "quorate", false), InlineData("member-1", "member-2", false)]
-    public void The_image_does_not_start_empty_next_to_its_previous_data_directory(string former, string dataDir, bool isRefused)
+    public void The_image_rejects_an_empty_dataDir_next_to_its_previous_data_directory(string former, string dataDir, bool isRefused)
     {
         Directory.CreateDirectory(_folder[former]);
         _folder.Write($"{former}/superblock", "");
@@ -178,7 +178,7 @@ public sealed class PackagedServerTests : IDisposable
 
     [Theory]
     [InlineData(null), InlineData("0.0.0.0")]
-    public async Task Clients_and_browsers_connect_over_IPv4_and_IPv6(string? host)
+    public async Task Client_and_HTTP_ports_accept_both_IPv4_and_IPv6(string? host)
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6 && ListenAddress.IsLocal("::1"), "this machine has no IPv6");
         var config = new ZooConfig().AddOption("clientPort", $"{ReservedPorts.Take(1)}");

@@ -6,7 +6,7 @@ namespace Quorate.Tests.Hosts.Tcp;
 public class PeerFramesTests
 {
     [Fact]
-    public void Whole_frames_are_found_however_the_stream_is_divided()
+    public void Any_prefix_of_a_peer_stream_is_parsed_up_to_its_last_complete_frame()
     {
         byte[] stream = [.. Frame(1), .. Frame(0), .. Frame(70_000), .. Frame(3)];
         int[] ends = [0, 5, 9, 70_013, 70_020];
@@ -19,7 +19,7 @@ public class PeerFramesTests
     }
 
     [Fact]
-    public void Empty_frames_are_counted_and_not_delivered()
+    public void Enumerating_peer_frames_skips_empty_keep_alive_frames()
     {
         var lengths = new List<int>();
         byte[] stream = [.. Frame(0), .. Frame(2), .. Frame(0), .. Frame(0), .. Frame(1), .. Frame(0)];
@@ -33,7 +33,7 @@ public class PeerFramesTests
     [InlineData(int.MaxValue)]
     [InlineData(-1)]
     [InlineData(int.MinValue)]
-    public void An_invalid_length_ends_the_search_after_the_frames_before_it(int length)
+    public void Frame_parsing_stops_at_an_invalid_length_and_keeps_the_earlier_frames(int length)
     {
         byte[] stream = [.. Frame(100), 0, 0, 0, 0];
         BinaryPrimitives.WriteInt32LittleEndian(stream.AsSpan(104), length);

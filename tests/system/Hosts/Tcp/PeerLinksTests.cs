@@ -87,7 +87,7 @@ public sealed class PeerLinksTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_member_that_returns_is_linked_again(byte victim)
+    public async Task A_restarted_member_reconnects_to_its_peer(byte victim)
     {
         // Reserve the ports, so that the operating system cannot reassign one before the restarted member binds it again.
         var (one, two) = (End(1, port: ServerProcess.FreePort()), End(2, port: ServerProcess.FreePort()));
@@ -110,7 +110,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_frame_beyond_the_limit_ends_the_link_with_a_log_line_after_the_frames_before_it()
+    public async Task An_oversized_frame_is_logged_and_closes_the_link_after_earlier_frames_are_delivered()
     {
         var (one, two) = (End(1, frameBytesMax: 1000), End(2, frameBytesMax: 2000));
         Start(one, two);
@@ -126,7 +126,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_that_does_not_read_is_disconnected_at_the_limit_and_linked_again()
+    public async Task A_peer_that_stops_reading_is_disconnected_at_UnsentBytesMax_and_later_reconnects()
     {
         const int Bound = 4 << 20, Frames = 64;
         var one = End(1, new() { Listen = TestPeer.Loopback(0), UnsentBytesMax = Bound });
@@ -191,7 +191,7 @@ public sealed class PeerLinksTests : IDisposable
     [InlineData(8, 2, "the other side does not use Quorate's peer protocol")]
     [InlineData(8, 9, "the other side does not use Quorate's peer protocol")]
     [InlineData(12, 1, "only one of the members has a quorate.peerSecret")]
-    public async Task A_refused_hello_is_logged_with_the_reason(int at, byte value, string words)
+    public async Task A_rejected_peer_handshake_is_logged_with_the_reason(int at, byte value, string words)
     {
         var one = End(1);
         one.Start();
@@ -205,7 +205,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_wrong_member_at_an_address_is_detected()
+    public async Task The_handshake_fails_if_a_different_member_answers_at_the_dialed_address()
     {
         var (one, three) = (End(1), End(3));
         one.Start();
@@ -218,7 +218,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task Of_two_members_with_the_same_id_the_second_is_linked_after_the_first_has_gone()
+    public async Task A_second_process_with_the_same_member_id_is_rejected_until_the_first_disconnects()
     {
         var one = End(1);
         var (first, second) = (End(2), End(2));
@@ -243,7 +243,7 @@ public sealed class PeerLinksTests : IDisposable
 
     [Theory]
     [InlineData(1), InlineData(2)]
-    public async Task A_second_process_does_not_replace_a_member_while_a_kernel_thread_stalls(int stalled)
+    public async Task A_process_with_a_duplicate_id_cannot_take_over_a_link_while_either_ends_kernel_thread_is_stalled(int stalled)
     {
         var (one, first) = await Pair();
         var second = End(2);
@@ -254,7 +254,7 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Fact]
-    public async Task A_dead_link_is_replaced_by_a_new_one()
+    public async Task An_unresponsive_link_is_replaced_by_a_new_connection_with_the_same_member_id()
     {
         var one = End(1);
         one.Start();

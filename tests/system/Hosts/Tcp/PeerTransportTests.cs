@@ -100,7 +100,7 @@ public sealed class PeerTransportTests : IDisposable
     /// concurrent test may take it first, so the scenario is repeated.
     /// </summary>
     [Fact]
-    public async Task A_close_during_a_receive_does_not_disturb_the_next_owner_of_the_descriptor()
+    public async Task Closing_a_socket_during_a_receive_does_not_affect_a_new_socket_that_reuses_its_descriptor()
     {
         for (var i = 0; i < 50; i++)
         {
@@ -135,7 +135,7 @@ public sealed class PeerTransportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_port_that_does_not_listen_refuses_the_connection()
+    public async Task Connecting_to_a_port_without_a_listener_fails_with_ConnectionRefused()
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         var failure = await Assert.ThrowsAsync<SocketException>(() => SocketWaiter.Connect(socket, Endpoint, Cancel).AsTask());

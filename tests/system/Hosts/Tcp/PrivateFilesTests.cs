@@ -24,7 +24,7 @@ public sealed class PrivateFilesTests : IDisposable
 
     [Theory]
     [InlineData("ssl.trustStore.location"), InlineData("ssl.quorum.trustStore.location"), InlineData("quorate.digestFile")]
-    public void Credentials_that_every_user_can_change_get_a_warning(string key)
+    public void A_world_writable_trust_store_or_digest_file_causes_a_warning(string key)
     {
         var file = _folder.Write("file", "");
         SetMode(file, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
@@ -32,7 +32,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_creates_private_folders_and_files()
+    public async Task A_server_creates_its_directories_and_files_with_owner_only_permissions()
     {
         var (data, logs) = (_folder["new/data"], _folder["new/logs"]);
         await using (await RunningServer.Start(data, TestContext.Current.CancellationToken, options => options with { DataLogDir = logs }))
@@ -42,7 +42,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_that_others_can_read_is_made_private_at_the_start_and_the_log_says_so()
+    public async Task A_world_readable_data_directory_is_made_private_at_startup_with_a_warning()
     {
         var cancel = TestContext.Current.CancellationToken;
         var data = _folder["data"];
@@ -70,7 +70,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_file_stays_open_while_its_handle_is_used()
+    public void A_file_handle_stays_open_after_its_stream_is_garbage_collected()
     {
         var handle = PrivateFiles.Open(_folder["file"], FileMode.CreateNew, FileShare.ReadWrite).SafeFileHandle;
         GC.Collect();
@@ -111,7 +111,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_server_starts_only_with_the_log_folder_that_has_its_journal()
+    public void A_server_rejects_a_dataLogDir_that_does_not_hold_its_current_journal()
     {
         var (data, logs, other) = (_folder["data"], _folder["logs"], _folder["other"]);
         new DataFolder(data, logs).Dispose();

@@ -22,21 +22,21 @@ public class PropertiesFileTests
     [InlineData("a=b\\\n   c", "a", "bc")]
     [InlineData("a=b\\\\\nc=d", "a", "b\\")]
     [InlineData("a=b # not a comment", "a", "b # not a comment")]
-    public void Pairs_are_parsed_as_in_Java(string text, string key, string value)
+    public void Keys_and_values_are_parsed_like_a_Java_properties_file(string text, string key, string value)
     {
         var (readKey, readValue, line) = PropertiesFile.Read(new StringReader(text))[0];
         Assert.Equal((key, value, 1), (readKey, readValue, line));
     }
 
     [Fact]
-    public void Comments_and_empty_lines_are_skipped_and_lines_are_counted()
+    public void Comments_and_blank_lines_are_skipped_but_count_toward_line_numbers()
     {
         var pairs = PropertiesFile.Read(new StringReader("# one\n\n  ! two \\\n   \na=1\nb=2\\\n  3\nc=4\n"));
         Assert.Equal([("a", "1", 5), ("b", "23", 6), ("c", "4", 8)], pairs);
     }
 
     [Fact]
-    public void An_invalid_escape_names_its_line()
+    public void The_error_for_an_invalid_escape_includes_the_line_number()
     {
         var refusal = Assert.Throws<FormatException>(() => PropertiesFile.Read(new StringReader("a=1\nb=\\u00g1")));
         Assert.StartsWith("line 2:", refusal.Message, StringComparison.Ordinal);

@@ -25,7 +25,7 @@ public sealed class QuorateServerTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Data_survives_a_stop_and_a_start()
+    public async Task Data_survives_a_server_restart()
     {
         await using (var server = await RunningServer.Start(_folder.Path, Cancel))
         {
@@ -58,7 +58,7 @@ public sealed class QuorateServerTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task A_forced_stop_is_a_failure_if_acknowledged_writes_may_be_lost(bool forceSync)
+    public async Task A_forced_stop_is_reported_as_a_failure_only_if_forceSync_is_off(bool forceSync)
     {
         var cancel = Cancel;
         var log = new LogLines();
@@ -78,7 +78,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_session_survives_a_stop_and_a_start()
+    public async Task A_session_survives_a_server_restart()
     {
         long session;
         byte[] password;
@@ -97,7 +97,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_znodes_ctime_is_not_earlier_than_its_request_on_an_idle_server()
+    public async Task An_idle_server_does_not_give_a_new_znode_a_stale_ctime()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         using var client = await RawClient.Connect(server.Port, 30_000, Cancel);
@@ -111,7 +111,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_second_server_on_the_folder_is_refused_and_the_first_continues()
+    public async Task A_second_server_on_the_same_data_directory_is_rejected_and_the_first_keeps_serving()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel));
@@ -130,7 +130,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_port_that_is_set_twice_is_not_blamed_on_another_process()
+    public async Task Using_one_port_for_both_peers_and_clients_is_reported_as_a_configuration_error()
     {
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
@@ -145,7 +145,7 @@ public sealed class QuorateServerTests : IDisposable
     /// </summary>
     [Slow]
     [Fact(Timeout = 120_000)]
-    public async Task The_status_does_not_wait_for_a_check_of_the_configuration_that_hangs()
+    public async Task Status_still_responds_while_its_configuration_check_hangs()
     {
         var cancel = TestContext.Current.CancellationToken;
         var (answer, checks) = (new TaskCompletionSource<ServerOptions>(), 0);
@@ -162,7 +162,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_peer_port_in_use_is_named_with_the_server_line_that_sets_it()
+    public async Task The_error_for_a_peer_port_in_use_names_the_server_line_that_sets_it()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -179,7 +179,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_non_local_address_in_the_servers_own_line_suggests_checking_myid()
+    public async Task The_bind_error_for_a_non_local_address_in_the_servers_own_line_suggests_checking_myid()
     {
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
@@ -202,7 +202,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_connection_beyond_the_limit_of_its_address_is_closed_without_a_reply()
+    public async Task A_connection_beyond_the_per_address_limit_is_closed_without_a_reply()
     {
         await using var server = await RunningServer.Start(
             _folder.Path, Cancel, options => options with { Limits = options.Limits with { ConnectionsPerAddress = 2 } });
@@ -225,7 +225,7 @@ public sealed class QuorateServerTests : IDisposable
     [InlineData(0)]
     [InlineData(0xfffff + 1)]
     [InlineData(0x47455420)]
-    public async Task An_invalid_length_closes_only_its_own_connection(int length)
+    public async Task An_invalid_frame_length_closes_only_the_connection_that_sent_it(int length)
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         using var good = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -238,7 +238,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_four_letter_word_is_answered_after_the_client_has_closed()
+    public async Task A_four_letter_word_is_answered_after_the_client_half_closes_the_connection()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         using var socket = await Dial(server.Port);
@@ -248,7 +248,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_closeSession_followed_by_the_end_of_the_connection_closes_the_session()
+    public async Task A_closeSession_takes_effect_even_if_the_client_disconnects_right_after_sending_it()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         using var watcher = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -271,7 +271,7 @@ public sealed class QuorateServerTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task Half_open_connections_are_closed_and_others_are_served()
+    public async Task Connections_that_never_send_a_handshake_time_out_while_other_clients_are_served()
     {
         const int Idle = 300;
         await using var server = await RunningServer.Start(_folder.Path, Cancel, options => options with
@@ -293,7 +293,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_stop_closes_client_connections_within_seconds()
+    public async Task Stopping_the_server_closes_client_connections_within_seconds()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel);
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -306,7 +306,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_certificate_is_an_identity_on_the_secure_port()
+    public async Task A_TLS_client_certificate_gives_the_session_an_x509_identity()
     {
         using var certificates = new Certificates();
         using var own = certificates.Issue("CN=server");
@@ -342,7 +342,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_section_Quorate_configures_the_server_of_an_application()
+    public async Task An_embedded_server_reads_its_settings_from_the_Quorate_configuration_section()
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>

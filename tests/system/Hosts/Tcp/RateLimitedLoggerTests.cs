@@ -13,7 +13,7 @@ public sealed class RateLimitedLoggerTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public void Session_log_lines_are_rate_limited_without_suppressing_warnings_or_writer_disconnects()
+    public void A_flood_of_connect_log_lines_suppresses_neither_warnings_nor_the_disconnect_of_a_session_that_wrote()
     {
         var lines = new LogLines();
         var trace = new LoggerTrace(lines, new RateLimitedLogger(lines, linesMax: 1, TimeSpan.FromMinutes(1)), new(), audit: null);
@@ -27,7 +27,7 @@ public sealed class RateLimitedLoggerTests
     }
 
     [Fact]
-    public async Task A_few_lines_are_logged_and_the_rest_is_counted()
+    public async Task Lines_over_the_rate_limit_are_suppressed_and_summarized_with_a_count()
     {
         var lines = new LogLines();
         // Long enough that each burst of lines below falls within one rate limit interval, even on a busy machine.

@@ -21,7 +21,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _members.DisposeAsync();
 
     [Fact]
-    public async Task A_changed_client_port_is_open_at_once_and_existing_connections_stay()
+    public async Task A_reconfig_moves_the_client_port_without_a_restart_and_keeps_existing_connections()
     {
         await _members.StartThree();
         using var client = await RawClient.Connect(_members.Clients[3], 30_000, Cancel);
@@ -57,7 +57,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_unreachable_new_peer_address_is_logged_while_the_link_continues()
+    public async Task An_unreachable_new_peer_address_is_logged_while_the_existing_connection_stays_up()
     {
         await _members.StartThree();
         var port = ServerProcess.FreePort();
@@ -75,7 +75,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_member_with_a_changed_peer_port_returns_with_its_old_configuration_and_logs_what_to_correct(int id)
+    public async Task A_member_restarted_with_a_stale_zoo_cfg_uses_its_reconfigured_ports_and_warns_of_the_difference(int id)
     {
         await _members.StartThree();
         var other = _members.Clients[2];
@@ -97,7 +97,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_member_finds_the_others_although_ports_were_changed_while_it_was_down(int id)
+    public async Task A_member_rejoins_even_if_a_reconfig_changed_peer_ports_while_it_was_down(int id)
     {
         await _members.StartThree();
         await _members.Stop(id);
@@ -112,7 +112,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_cluster_copy_on_the_same_machine_neither_binds_nor_dials_the_original_ports()
+    public async Task A_cluster_restarted_from_its_data_on_new_ports_neither_binds_nor_dials_the_original_ports()
     {
         await _members.StartThree();
         Assert.Equal(0, await _members.Change(_members.Clients[1], _members.Line(3)));
@@ -134,7 +134,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_status_warns_if_no_server_line_has_a_members_current_address()
+    public async Task Status_warns_when_a_reconfig_has_made_every_server_line_in_zoo_cfg_outdated()
     {
         await _members.StartThree();
         string[] moved = [.. Enumerable.Range(1, 3).Select(id => _members.Line(id, peers: ServerProcess.FreePort()))];
@@ -165,7 +165,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_port_in_use_is_logged_and_the_former_one_stays_open_until_it_is_free()
+    public async Task If_a_reconfigured_client_port_is_in_use_the_old_port_stays_open_until_the_new_one_is_free()
     {
         await _members.StartThree();
         var port = ServerProcess.FreePort();
@@ -184,7 +184,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_starts_although_its_listed_port_is_in_use_and_opens_it_when_it_is_free()
+    public async Task A_member_starts_even_if_its_reconfigured_client_port_is_in_use_and_binds_it_once_it_is_free()
     {
         await _members.StartThree();
         var port = ServerProcess.FreePort();
@@ -229,7 +229,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Server_lines_that_were_changed_without_a_reconfig_are_used_and_published()
+    public async Task A_client_port_edited_in_zoo_cfg_without_a_reconfig_is_used_and_published_in_the_config_znode()
     {
         await _members.StartThree();
         await _members.Stop(1, 2, 3);

@@ -61,7 +61,7 @@ public sealed class RefusalTests : IDisposable
     [Theory]
     [InlineData(1, 0)]
     [InlineData(100, 1)]
-    public async Task Connections_above_a_limit_are_counted(int all, int perAddress)
+    public async Task Connections_over_the_total_or_per_address_limit_are_counted_in_the_rejected_metric(int all, int perAddress)
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel, options => options with
         {

@@ -33,14 +33,14 @@ public sealed class RequestBudgetTests
     }
 
     [Fact]
-    public void A_single_request_may_exceed_the_limit()
+    public void A_lone_incomplete_request_is_not_evicted_even_if_it_exceeds_the_memory_budget()
     {
         Waiting("large", 150);
         Assert.Empty(_evicted);
     }
 
     [Fact]
-    public void Evictions_match_a_least_recently_active_model() =>
+    public void Connections_are_always_evicted_in_least_recently_active_order() =>
         Gen.Select(Gen.Int[0, 5], Gen.Int[-20, 120]).Array[0, 60].Sample(static steps =>
         {
             var (budget, evicted, expected) = (new RequestBudget(max: 100), new List<int>(), new List<int>());

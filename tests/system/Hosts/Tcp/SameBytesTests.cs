@@ -18,7 +18,7 @@ public sealed class SameBytesTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task The_same_conversation_has_the_same_bytes_in_memory_and_over_TCP()
+    public async Task The_in_memory_and_TCP_servers_answer_the_same_requests_with_identical_bytes()
     {
         using var memory = new MemoryTarget(new() { FourLetterWordsAllowed = ["*"] });
         await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);

@@ -12,7 +12,7 @@ public sealed class BaselineTests
     private static readonly PathWatch Setting = new(WatcherType.Data, "/setting");
 
     [Fact]
-    public void Each_kind_of_request_gets_its_faults_once_in_each_stage()
+    public void Faults_are_planned_once_per_kind_of_request_before_and_after_the_handover()
     {
         var run = Started().Create(1, "/q/ab12-").Create(1, "/q/cd34-").Call(1, Timeline.RequestOf(OpCode.GetData, "/zookeeper/config"))
             .Call(2, Timeline.RequestOf(OpCode.GetChildren2, "/q")).Add(1, new RunEvent.Killed(IsForGood: true))
@@ -28,10 +28,10 @@ public sealed class BaselineTests
     }
 
     [Theory, InlineData(""), InlineData("silence"), InlineData("outage 1"), InlineData("restart 0"), InlineData("lost-reply 1")]
-    public void A_malformed_plan_is_not_parsed(string text) => Assert.Null(Plan.Parse(text));
+    public void Parsing_a_malformed_fault_plan_returns_null(string text) => Assert.Null(Plan.Parse(text));
 
     [Fact]
-    public void Ephemerals_and_watches_that_persist_through_a_stage_are_expected()
+    public void Ephemerals_and_watches_that_persist_in_a_fault_free_run_are_required_after_a_fault()
     {
         var baseline = new Baseline([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]);
         Assert.Equal(["2 ephemerals in /members", "1 instance watching /setting"], Expected(baseline, 1, 2));
@@ -39,11 +39,11 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_survivor_is_not_expected_to_have_a_watch_that_only_another_instance_had() => Assert.Equal(
+    public void A_surviving_instance_need_not_restore_a_watch_that_only_another_instance_had() => Assert.Equal(
         ["1 ephemeral in /members"], Expected(new([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]), 1));
 
     [Fact]
-    public void A_path_that_differs_between_runs_is_neither_expected_nor_targeted_by_a_fault()
+    public void A_path_that_differs_between_fault_free_runs_is_neither_checked_nor_targeted_by_a_fault()
     {
         var baseline = new Baseline([WithName("red"), WithName("green")]);
         Assert.Empty(Expected(baseline, 1, 2));
@@ -53,11 +53,11 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void An_ephemeral_that_the_program_deletes_later_is_not_expected() => Assert.Equal(
+    public void An_ephemeral_that_the_program_itself_deletes_is_not_required_after_a_fault() => Assert.Equal(
         ["1 ephemeral in /members"], Expected(new([Record(Started().Delete(2, OfSecond.Path), [OfFirst, OfSecond], [])]), 1, 2));
 
     [Fact]
-    public void A_watch_is_expected_only_if_the_program_sets_it_again_after_its_event()
+    public void A_fired_watch_is_required_after_a_fault_only_if_the_program_normally_sets_it_again()
     {
         var run = Started().Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting]));
         Assert.Empty(Expected(new([Record(run, [], [], (2, Setting))]), 1, 2));
@@ -66,11 +66,11 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void The_watch_of_a_waiter_is_not_expected() =>
+    public void A_lock_waiters_watch_on_its_predecessor_is_not_required_after_a_fault() =>
         Assert.Empty(Expected(new([Record(Started(), [], [], (2, new(WatcherType.Data, "/q/n-0000000001")))]), 1, 2));
 
     [Fact]
-    public void A_queue_counts_as_moving_only_if_no_ephemeral_stays_in_it()
+    public void A_lock_queue_is_expected_to_advance_only_if_no_ephemeral_stays_in_it_permanently()
     {
         var run = Started().Create(2, "/members/c").Create(2, "/members/d");
         Assert.Equal(["/members"], new Baseline([Record(run, [], [])]).Expect([1, 2]).MovingQueues);
@@ -78,37 +78,37 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void Ephemerals_that_only_accumulate_do_not_count_as_a_moving_queue()
+    public void Ephemerals_that_only_accumulate_are_not_mistaken_for_an_advancing_lock_queue()
     {
         var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
         Assert.Empty(RecordSamples(run, [], [OfFirst, OfSecond], [OfSecond]).MovingQueues(0));
     }
 
     [Fact]
-    public void A_program_that_only_reads_gives_nothing_to_check() =>
+    public void A_read_only_program_yields_a_baseline_with_nothing_to_check() =>
         Assert.False(new Baseline([Record(Started().Call(1, Timeline.RequestOf(OpCode.GetData, "/a")), [], [])]).HasSubject);
 
     [Fact]
-    public void An_instance_that_registers_during_the_first_stage_has_started_late() =>
+    public void A_slow_startup_is_suspected_if_an_instance_creates_its_ephemeral_after_sampling_begins() =>
         Assert.True(RecordSamples(Started(), [OfFirst], [OfFirst, OfSecond], [OfSecond]).MayHaveStartedLate());
 
     [Fact]
-    public void A_program_that_registers_only_after_the_first_stage_has_started_late() =>
+    public void A_slow_startup_is_suspected_if_the_first_ephemeral_appears_only_after_the_handover() =>
         Assert.True(RecordSamples(Started(), [], [], [OfSecond]).MayHaveStartedLate());
 
     [Fact]
-    public void An_instance_that_takes_over_does_not_count_as_a_late_start() =>
+    public void An_instance_that_takes_over_from_another_is_not_suspected_of_a_slow_startup() =>
         Assert.False(RecordSamples(Started(), [OfFirst], [OfFirst], [OfSecond]).MayHaveStartedLate());
 
     [Fact]
-    public void An_instance_that_joins_a_moving_queue_has_not_started_late()
+    public void An_instance_that_joins_an_advancing_lock_queue_is_not_suspected_of_a_slow_startup()
     {
         var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
         Assert.False(RecordSamples(run, [], [OfSecond], [OfSecond]).MayHaveStartedLate());
     }
 
     [Fact]
-    public void A_lock_that_was_taken_only_before_the_first_stage_must_stay_free_but_need_not_be_taken_again()
+    public void A_lock_taken_only_during_startup_must_stay_free_after_a_fault_but_need_not_be_taken_again()
     {
         var run = Started().Create(1, "/lock/a").Delete(1, "/lock/a");
         var record = new CleanRun(run.Events, [Stage(run, turns: 0)]);
@@ -126,7 +126,7 @@ public sealed class BaselineTests
     }
 
     [Theory, InlineData(2, 1, 2, true), InlineData(2, 1, 1, false), InlineData(1, 1, 2, false), InlineData(2, 20, 2, false)]
-    public void A_queue_recurs_if_the_survivor_kept_entering_it_until_the_end(int lastTurns, int idleSeconds, int survivor, bool recurs)
+    public void A_lock_must_be_retaken_if_the_survivor_took_it_regularly(int lastTurns, int idleSeconds, int survivor, bool recurs)
     {
         var run = Started();
         var baseline = new Baseline([new(run.Events, [Stage(run, turns: 2), Stage(run, lastTurns, idleSeconds)])]);
@@ -134,11 +134,11 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_program_with_a_data_watch_gets_the_rewrite_plan() =>
+    public void A_program_with_a_data_watch_gets_a_fault_plan_that_rewrites_the_watched_znode() =>
         Assert.Contains(Plan.Parse("rewrite")!, new Baseline([Record(Started(), [], [], (2, Setting))]).Plans);
 
     [Fact]
-    public void A_watch_is_spent_until_its_own_instance_sets_it_again()
+    public void A_fired_watch_counts_as_not_renewed_until_the_same_instance_sets_it_again()
     {
         var read = Timeline.RequestOf(OpCode.GetData, Setting.Path, watches: Setting);
         var run = Started().Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting])).Call(2, read).Wait(3);
@@ -147,7 +147,7 @@ public sealed class BaselineTests
     }
 
     [Fact]
-    public void A_watch_is_not_spent_if_its_znode_or_its_process_is_gone()
+    public void A_fired_watch_need_not_be_renewed_if_its_znode_was_deleted_or_its_process_was_killed()
     {
         var run = Started().Add(2, new RunEvent.Notified(WatchEvent.NodeDeleted, Setting.Path, [Setting]))
             .Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting])).Add(1, new RunEvent.Killed(true)).Wait(3);

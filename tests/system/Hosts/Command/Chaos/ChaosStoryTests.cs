@@ -6,7 +6,7 @@ namespace Quorate.Tests.Hosts.Command;
 public sealed class ChaosStoryTests
 {
     [Fact]
-    public void A_story_shows_the_events_around_the_fault_without_repetitions()
+    public void The_printed_timeline_shows_the_events_around_the_fault_without_repetitions()
     {
         var run = new Timeline().Start(1).Create(1, "/q/0123456789abcdef0123456789abcdef-1").Act(1, 1, 1)
             .Add(1, new RunEvent.FaultBegan(FaultType.Silence)).Act(1, 1, 1, 2, 2, 1);
@@ -16,7 +16,7 @@ public sealed class ChaosStoryTests
     }
 
     [Fact]
-    public void A_long_story_keeps_its_fault_and_its_end()
+    public void A_truncated_timeline_keeps_the_fault_and_the_last_event()
     {
         var run = new Timeline().Add(0, new RunEvent.FaultBegan(FaultType.Outage));
         for (var length = 1; length < 100; length++)
@@ -28,7 +28,7 @@ public sealed class ChaosStoryTests
     }
 
     [Theory, InlineData("/a", false), InlineData("/b", true)]
-    public void A_znode_is_lost_with_its_session_unless_the_program_has_deleted_it(string deleted, bool isLost)
+    public void The_timeline_blames_a_lost_znode_on_its_session_unless_the_program_deleted_it(string deleted, bool isLost)
     {
         var run = new Timeline().Create(1, "/a").Add(0, new RunEvent.FaultBegan(FaultType.Outage));
         var vanished = new RunEvent.Vanished("/a", run.Now);
@@ -37,14 +37,14 @@ public sealed class ChaosStoryTests
     }
 
     [Theory, InlineData(200), InlineData(5000)]
-    public void A_long_log_line_keeps_its_message(int prefix)
+    public void The_timeline_keeps_the_message_at_the_end_of_a_long_log_line(int prefix)
     {
         var run = new Timeline().Add(1, new RunEvent.Acted(default, $"{new string('x', prefix)} billing"));
         Assert.EndsWith(" billing", Story.Tell(run.Events)[0].Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void The_last_output_keeps_both_ends_of_a_stack_trace_among_routine_lines()
+    public void The_output_tail_keeps_both_ends_of_a_stack_trace_despite_many_repetitive_log_lines()
     {
         var frames = Enumerable.Range(1, 100).Select(static depth => $"\tat {new string('x', depth)}").ToList();
         var routine = Enumerable.Range(0, 1000).Select(static number => $"12:00:{number} request {number:x} is served").ToList();
@@ -55,7 +55,7 @@ public sealed class ChaosStoryTests
     }
 
     [Fact]
-    public void A_report_tells_one_story_for_each_plan_and_lists_what_is_skipped_or_unconfirmed()
+    public void The_report_prints_one_timeline_per_failed_plan_and_lists_skipped_and_unconfirmed_plans()
     {
         Finding[] findings = [new(FindingKind.NobodyActs, "A."), new(FindingKind.Orphan, "B.")];
         var run = new RunResult(findings, [new(1, 2, "starts")], HasFault: true, Disturbance: null)

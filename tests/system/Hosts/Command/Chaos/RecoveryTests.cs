@@ -17,24 +17,24 @@ public sealed class RecoveryTests
         Election with { Least = new Dictionary<Holding, int>(), MovingQueues = new HashSet<string> { "/q" } };
 
     [Fact]
-    public void A_normal_state_passes() => Assert.Empty(Judge(Election, static _ => [First, Second]));
+    public void An_intact_election_has_no_findings() => Assert.Empty(Judge(Election, static _ => [First, Second]));
 
     [Fact]
-    public void A_slow_recovery_passes() => Assert.Empty(Judge(Election, static second => second < 14 ? [Second] : [Second, Again]));
+    public void A_slow_recovery_is_accepted() => Assert.Empty(Judge(Election, static second => second < 14 ? [Second] : [Second, Again]));
 
     [Fact]
-    public void A_missing_ephemeral_is_found() => Assert.Equal([FindingKind.EphemeralMissing], Judge(Election, static _ => [Second]));
+    public void A_missing_ephemeral_is_reported() => Assert.Equal([FindingKind.EphemeralMissing], Judge(Election, static _ => [Second]));
 
     [Fact]
     public void An_ephemeral_of_a_disconnected_session_counts_as_missing() =>
         Assert.Equal([FindingKind.EphemeralMissing], Judge(Election, static _ => [First with { IsConnected = false }, Second]));
 
     [Fact]
-    public void An_ephemeral_that_comes_back_only_for_a_moment_is_found() =>
+    public void An_ephemeral_that_is_restored_only_briefly_is_reported_as_missing() =>
         Assert.Equal([FindingKind.EphemeralMissing], Judge(Election, static second => second < 1.5 ? [First, Second] : [Second]));
 
     [Fact]
-    public void An_ephemeral_that_keeps_coming_back_passes() =>
+    public void An_ephemeral_that_is_repeatedly_deleted_and_recreated_is_not_reported_as_missing() =>
         Assert.Empty(Judge(Election, static second => (int)(second * 2) % 2 == 0 ? [First, Second] : [Second]));
 
     [Fact]
@@ -42,23 +42,23 @@ public sealed class RecoveryTests
         Assert.Equal([FindingKind.Orphan], Judge(Election, static _ => [First, Second, Again]));
 
     [Fact]
-    public void A_process_with_two_contenders_may_wait_behind_itself() => Assert.Empty(
+    public void A_second_lock_znode_is_not_an_orphan_if_the_process_normally_has_two_contenders() => Assert.Empty(
         Judge(Election with { MostPerInstance = new Dictionary<string, int> { ["/q"] = 2 } }, static _ => [First, Second, Again]));
 
     [Fact]
-    public void A_queue_that_stops_after_one_more_turn_is_found() =>
+    public void A_lock_queue_that_advances_once_and_then_stalls_is_reported_as_blocked_by_an_orphan() =>
         Assert.Equal([FindingKind.Orphan], Judge(BusyLock, static second => second < 0.9 ? [First, Second] : [Second, Again]));
 
     [Theory, InlineData(0.3), InlineData(2.9), InlineData(7)]
-    public void A_queue_that_moves_passes(double turn) =>
+    public void A_lock_queue_that_keeps_advancing_has_no_findings(double turn) =>
         Assert.Empty(Judge(BusyLock, second => [First with { Czxid = (long)(second / turn) }]));
 
     [Fact]
-    public void A_holder_that_has_stopped_acting_is_found() => Assert.Equal(
+    public void A_leader_that_keeps_its_znode_but_stops_acting_is_reported() => Assert.Equal(
         [FindingKind.NobodyActs], Judge(Election with { Acts = true }, static _ => [First, Second], actsUntil: 0.5));
 
     [Fact]
-    public void A_watch_counts_once_for_each_instance()
+    public void Two_watches_of_one_instance_do_not_make_up_for_the_missing_watch_of_another()
     {
         var expected = Election with { Least = new Dictionary<Holding, int> { [new(WatcherType.Data, "/shard/*")] = 2 } };
         PathWatch one = new(WatcherType.Data, "/shard/1"), two = new(WatcherType.Data, "/shard/2");
@@ -67,7 +67,7 @@ public sealed class RecoveryTests
     }
 
     [Theory, InlineData(0.3), InlineData(5)]
-    public void A_recurring_queue_that_nobody_enters_after_the_fault_is_a_finding(double gap)
+    public void A_regularly_used_lock_that_nobody_requests_after_the_fault_is_reported_as_abandoned(double gap)
     {
         var expected = BusyLock with { RecurringQueues = new Dictionary<string, TimeSpan> { ["/q"] = TimeSpan.FromSeconds(gap) } };
         Assert.Empty(Judge(expected, static _ => [], lastEntryAt: second => second - second % gap));

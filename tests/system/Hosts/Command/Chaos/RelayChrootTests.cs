@@ -21,7 +21,7 @@ public sealed class RelayChrootTests
     [Theory]
     [InlineData("/", 0, Root), InlineData("/", 3, $"{Root}/")]
     [InlineData("/zookeeper/a", 0, $"{Root}/zookeeper/a"), InlineData("a", 0, "a")]
-    public void Special_paths_stay_within_the_subtree_or_stay_invalid(string path, int flags, string moved) => Assert.Equal(
+    public void Root_system_and_relative_paths_cannot_escape_the_chroot(string path, int flags, string moved) => Assert.Equal(
         Header(OpCode.Create).Text(moved).Null().Acl().Int(flags).ToArray(),
         _chroot.Enter(Header(OpCode.Create).Text(path).Null().Acl().Int(flags).ToArray()).Frame);
 
@@ -50,7 +50,7 @@ public sealed class RelayChrootTests
         Assert.Equal(ReplyTo(op, "").ToArray(), _chroot.Leave(ReplyTo(op, Root).ToArray(), op).Frame);
 
     [Fact]
-    public void A_multi_has_the_code_of_the_operation_that_has_failed()
+    public void The_relay_records_a_failed_multi_with_the_error_code_of_its_failing_operation()
     {
         var frame = End(Part(Part(Success(), OpCode.Error).Int(0), OpCode.Error).Int((int)ErrorCode.NodeExists)).ToArray();
         Assert.Equal(ErrorCode.NodeExists, _chroot.Leave(frame, OpCode.Multi).Reply.Error);

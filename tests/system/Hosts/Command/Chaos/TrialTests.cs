@@ -24,7 +24,7 @@ public sealed class TrialTests
         Assert.Equal(TrialOutcome.Failed, TrialOf("f", FindingKind.Orphan).Outcome);
 
     [Fact]
-    public void Each_trial_ends_and_passes_only_by_an_undisturbed_run_without_any_finding() =>
+    public void Every_trial_reaches_an_outcome_and_passing_requires_an_undisturbed_run_without_findings() =>
         Gen.Char["pfmdx"].Array[12].Sample(static letters =>
         {
             var trial = TrialOf(new string(letters));
@@ -34,7 +34,7 @@ public sealed class TrialTests
         }, iter: 2000, threads: 1);
 
     [Theory, InlineData("p p", 0), InlineData("p mm", 0), InlineData("dddd ff", 1), InlineData("p dddd", 3), InlineData("mm", 3)]
-    public void The_exit_code_is_0_only_if_nothing_is_in_doubt(string trials, int code) =>
+    public void The_exit_code_is_0_only_if_a_trial_passed_and_none_failed_or_was_undecided(string trials, int code) =>
         Assert.Equal(code, Trial.ExitCodeOf([.. trials.Split(' ').Select(static runs => TrialOf(runs))]));
 
     private static Trial TrialOf(string runs, params FindingKind[] known)

@@ -21,7 +21,7 @@ public sealed class AuditLogTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Changes_and_refused_requests_are_logged_with_user_path_and_result()
+    public async Task Writes_and_denied_requests_are_audited_with_user_path_and_result()
     {
         await using var server = await Start();
         await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
@@ -77,7 +77,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task An_unauthenticated_request_in_a_closed_cluster_is_audited_with_its_path()
+    public async Task A_request_rejected_for_lack_of_authentication_is_audited_with_its_path()
     {
         await using var server = await RunningServer.Start(_folder["data"], Cancel, static options => options with
         {
@@ -91,7 +91,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task A_login_for_another_cluster_or_with_unconfigured_SASL_is_audited()
+    public async Task Failed_logins_are_audited_if_the_cluster_name_is_wrong_or_SASL_is_not_configured()
     {
         await using var server = await RunningServer.Start(_folder["data"], Cancel, static options => options with
         {
@@ -131,7 +131,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task A_path_cannot_forge_a_result_or_a_line()
+    public async Task A_crafted_znode_path_cannot_inject_a_field_or_a_line_into_the_audit_log()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -160,7 +160,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_the_setting_no_request_is_logged()
+    public async Task Requests_are_not_audited_by_default()
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel, log: _log);
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -202,7 +202,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task Many_unverified_names_hide_neither_the_verified_user_nor_the_newest_name()
+    public async Task After_many_unverified_logins_audit_lines_still_show_the_verified_user_and_the_latest_login()
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
@@ -262,7 +262,7 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public async Task The_audit_log_shows_sequence_numbers_and_the_deletion_of_ephemerals()
+    public async Task The_audit_log_shows_final_sequential_names_and_ephemerals_deleted_on_session_close()
     {
         await using var server = await Start();
         await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
@@ -313,7 +313,7 @@ public sealed class AuditLogTests : IDisposable
 
     [Slow]
     [Fact]
-    public async Task A_member_that_is_restarted_under_writes_repeats_no_line()
+    public async Task A_member_restarted_with_writes_in_flight_audits_each_write_exactly_once()
     {
         int[] ids = [1, 2, 3];
         // Use small batches, so that some writes are still unapplied when the member stops.

@@ -32,7 +32,7 @@ public sealed class ChainScreenTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public async Task No_chain_is_built_for_a_forged_CA_with_the_name_of_the_trusted_CA(bool accepts)
+    public async Task A_forged_CA_with_the_trusted_CAs_name_is_rejected_before_dotnet_builds_the_chain(bool accepts)
     {
         using var forged = new Certificates();
         Assert.Equal(
@@ -43,7 +43,7 @@ public sealed class ChainScreenTests : IDisposable
 
     [Theory]
     [InlineData(9, null, 11), InlineData(10, "its certificate CN=other is in a chain of more than 10 certificates", 0)]
-    public async Task A_chain_has_a_limited_length(int intermediates, string? refusal, int length)
+    public async Task A_chain_of_more_than_10_certificates_is_rejected(int intermediates, string? refusal, int length)
     {
         var chain = Below(intermediates);
         Assert.Equal((refusal, length), await Meet(_root.Authority, chain[^1].Issue("CN=other"), chain));
@@ -61,7 +61,7 @@ public sealed class ChainScreenTests : IDisposable
     }
 
     [Fact]
-    public async Task Certificates_above_the_trusted_one_are_not_examined()
+    public async Task Chain_validation_stops_at_a_trusted_intermediate_CA()
     {
         var chain = Below(3);
         Assert.Equal((null, 2), await Meet(chain[^1].Authority, chain[^1].Issue("CN=other"), chain));
@@ -96,7 +96,7 @@ public sealed class ChainScreenTests : IDisposable
 
     [Theory]
     [InlineData("-tls1_2"), InlineData("-tls1_3")]
-    public async Task TLS_session_resumption_is_disabled_so_clients_cannot_bypass_the_screen(string protocol)
+    public async Task TLS_session_resumption_is_disabled_so_clients_cannot_bypass_the_certificate_chain_check(string protocol)
     {
         Tools.NeedOpenSsl();
         await using var port = new TlsPort();

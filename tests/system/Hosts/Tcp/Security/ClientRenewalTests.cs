@@ -16,7 +16,7 @@ public sealed class ClientRenewalTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _port.DisposeAsync();
 
     [Fact]
-    public async Task A_renewed_certificate_is_used_once_its_key_matches()
+    public async Task A_renewed_client_certificate_is_used_only_once_its_matching_key_file_is_written()
     {
         await _port.Start();
         var first = Issue("CN=first");
@@ -54,7 +54,7 @@ public sealed class ClientRenewalTests : IAsyncDisposable
     }
 
     [Fact]
-    public void A_pipe_is_opened_only_once()
+    public void A_client_certificate_read_from_a_pipe_is_not_reloaded()
     {
         var opened = 0;
         var tls = new PemTlsOptions(authorityFile: null, "pipe", keyFile: null, _ =>

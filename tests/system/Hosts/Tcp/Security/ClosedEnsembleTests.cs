@@ -17,7 +17,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task Clients_need_an_identity_and_only_the_super_user_writes_to_the_root()
+    public async Task Anonymous_clients_are_rejected_and_by_default_only_the_super_user_can_write_to_the_root()
     {
         await using var server = await Start();
         await using (var anonymous = await Connect(server, null))
@@ -63,7 +63,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public async Task Only_listed_digests_get_in_and_the_list_can_change()
+    public async Task Only_users_in_the_digest_file_can_log_in_and_a_reload_applies_changes_to_the_file()
     {
         await using var server = await Start(users: "# nobody yet\n");
         await using var super = await Connect(server, "super:secret");
@@ -109,7 +109,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plaintext_password_in_the_digest_file_fails_the_start_and_is_not_shown()
+    public async Task A_plaintext_password_in_the_digest_file_prevents_startup_and_is_not_echoed_in_the_error()
     {
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => Start(users: $"{Bob}\nalice:hunter22\n"));
         Assert.Contains("line 2: expected USER:HASH", refusal.Message, StringComparison.Ordinal);
@@ -117,7 +117,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_with_a_certificate_gets_in()
+    public async Task A_trusted_client_certificate_satisfies_required_authentication()
     {
         using var authority = new Certificates();
         var options = new ZooConfig().AddOption("quorate.closed", "true").AddOption("secureClientPort", "1")
@@ -132,7 +132,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
-    public void A_closed_cluster_with_TLS_requires_an_explicit_trust_store() => Assert.Contains(
+    public void Requiring_authentication_with_TLS_needs_an_explicit_trust_store() => Assert.Contains(
         "ssl.trustStore.location is not set",
         Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption("quorate.closed", "true")
             .AddOption("secureClientPort", "2281").AddOption("ssl.keyStore.location", "/k.pem").Build()).Message, StringComparison.Ordinal);
