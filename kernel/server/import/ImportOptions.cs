@@ -16,7 +16,7 @@ internal sealed record ImportOptions
 
     /// <summary>
     /// When importing from a running ZooKeeper, how many of its newest transactions to leave unapplied, if possible, for
-    /// <see cref="ZooKeeperTail"/> to read later. Null if ZooKeeper has stopped.
+    /// <c>ZooKeeperTail</c> to read later. Null if ZooKeeper has stopped.
     /// </summary>
     internal int? LeftToTail { get; init; }
 }
