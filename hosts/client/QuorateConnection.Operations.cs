@@ -2,7 +2,9 @@ namespace Quorate;
 
 public sealed partial class QuorateConnection
 {
-    private CancellationTokenSource _gap = new();   // fires, and is replaced, when a write has timed out without a session
+    // Cancelled and replaced when a write times out while waiting for a session. This fails all other waiting writes, so that none is
+    // executed without the write that preceded it.
+    private CancellationTokenSource _gap = new();
     private volatile string _lastFault = "";
 
     internal TimeSpan RequestTimeout => Options.RequestTimeout;

@@ -29,7 +29,7 @@ internal enum FaultClass
     Reorder,
     /// <summary>A connection broke.</summary>
     Break,
-    /// <summary>A link's queue of unsent data exceeded its capacity.</summary>
+    /// <summary>A link's send buffer overflowed, or a server evicted a client that was not reading its replies.</summary>
     Overflow,
     /// <summary>A server applied backpressure because the receiver was reading too slowly.</summary>
     SlowReader,

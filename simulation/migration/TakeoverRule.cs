@@ -21,8 +21,8 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
     public bool HasRejectedImport(ServerId member) => _rejecting.Contains(member);
 
     /// <summary>
-    /// Checks that a member discards its imported state only if ZooKeeper's servers had diverged, and notifies the other checkers once it
-    /// has.
+    /// Checks that a member rejects its imported state only if ZooKeeper's servers had diverged. Once that member's log is empty, tells the
+    /// other checkers that the imported state was discarded.
     /// </summary>
     public override void BatchEnded(MemberComputer member)
     {

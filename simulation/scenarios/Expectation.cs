@@ -29,7 +29,9 @@ internal enum RunEvent
     ReadOnly,
     /// <summary>Requests whose reply never reached the client.</summary>
     LostReplies,
-    /// <summary>Log entries skipped because their sequence number was a duplicate or followed a gap.</summary>
+    /// <summary>
+    /// Log entries skipped because their proposal was out of sequence: it had already been applied, or an earlier proposal was lost.
+    /// </summary>
     Repeats,
     /// <summary>Writes refused because their session had moved to another member.</summary>
     MovedWrites,

@@ -112,8 +112,8 @@ internal static partial class SpecialWorlds
     }, TtlNodeOwner.Name, 2);
 
     /// <summary>
-    /// Has clients send a sync after the leader has marked their sessions as silent. The leader's log is often too full to append the entry
-    /// that marks a session as active again.
+    /// Has clients idle until the leader logs their sessions as silent, and then send a sync. The reply must wait for a log entry that
+    /// marks the session as active again. A failpoint often delays that entry by making the leader's log appear full.
     /// </summary>
     public static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
     {

@@ -48,7 +48,7 @@ internal sealed class SessionWitness
         _ = Directory.EnumerateFiles(_folder).Any();   // fail fast: later scans treat an unreadable directory as empty
     }
 
-    /// <summary>Watches the directory, and blocks the calling thread until the token is cancelled. Call it once.</summary>
+    /// <summary>Watches the directory, and blocks the calling thread until the witness has stopped. Call it once.</summary>
     /// <param name="grace">
     /// How long to keep running after a stop request while processes are watched or closes are pending. The shutdown that stops the witness
     /// often kills those processes next.

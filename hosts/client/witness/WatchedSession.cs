@@ -39,7 +39,7 @@ internal sealed class WatchedSession : IDisposable
 
     public SessionFile File { get; }
 
-    /// <summary>The pidfd of the process that had the owner's pid when first checked; null if none could be opened.</summary>
+    /// <summary>A pidfd for whichever process had the owner's pid when the pidfd was opened; null until one is opened.</summary>
     public SafeFileHandle? Process { get; private set; }
 
     /// <summary>Returns the session files in a directory; none if it cannot be listed.</summary>

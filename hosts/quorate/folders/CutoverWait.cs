@@ -7,7 +7,7 @@ namespace Quorate.Cli;
 internal sealed class CutoverWait(bool isSkipped)
 {
     /// <summary>
-    /// When the command started. The delay is measured from this time, because the guides tell the operator to stop the old servers first.
+    /// When this object was created. The delay is measured from this time, so the old servers must already have stopped accepting writes.
     /// </summary>
     public WallTime Began { get; } = Now;
 

@@ -152,7 +152,10 @@ internal sealed class Supervisor
     /// <summary>Records that the instance is deregistered, which starts the drain period.</summary>
     public void Withdrawn(TimeSpan now) => _drainedAt = Min(_drainedAt, now + _times.GetValueOrDefault().Drain);
 
-    /// <summary>Records that the tree must be terminated: the program exited, or the servers rejected its registration.</summary>
+    /// <summary>
+    /// Records that the program's process tree must be terminated, because the program exited or the servers rejected its service
+    /// registration.
+    /// </summary>
     public void End() => _mustEnd = true;
 
     /// <summary>Records that the program and all its descendants have ended.</summary>

@@ -239,8 +239,9 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     public string? FindLost() => FindOpen((file, _) => !File.Exists(PathOf(file)));
 
     /// <summary>
-    /// Returns the path of an open file that another program has replaced; null if there is none. Snapshots are not checked, because a copy
-    /// of a snapshot is as good as the original.
+    /// Returns the path of an open file that another program has replaced; null if there is none. The server's writes would still go to the
+    /// old file, and be lost. Snapshots are not checked: a finished snapshot is never written again, so replacing it with a copy loses
+    /// nothing.
     /// </summary>
     public string? FindReplaced() =>
         FindOpen((file, handle) => file.Kind != DiskFileKind.Snapshot && FileStatus.IsReplaced(PathOf(file), handle.DangerousGetHandle()));

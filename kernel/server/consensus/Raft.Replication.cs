@@ -96,8 +96,9 @@ internal sealed partial class Raft
     /// 2. A new leader replaces that entry with entry 10 of term 3, which is not written yet.
     /// 3. The old flush completes. The follower acknowledges the new entry, and the leader commits it.
     /// 4. The follower crashes, which leaves a committed entry on a minority.
-    /// Comparing terms is not enough either: a third leader can bring the original entry back, and it must then be written again.
-    /// So a truncation also lowers the position that the journal's pending flush will report (<see cref="IReplica.Truncating"/>).
+    /// Comparing terms is not enough either: a third leader can restore entry 10 of term 2 before the old flush completes. Index and term
+    /// then match, although the entry was truncated from the journal and has not been rewritten yet.
+    /// So a truncation lowers the position that the journal's pending flush will report (<see cref="IReplica.Truncating"/>).
     /// Guarded by StaleFlushTests. A truncation also lowers the index already flushed (planted bug TruncatedCountsAsFlushed).
     /// </remarks>
     public void Flushed(LogIndex through, Term term)

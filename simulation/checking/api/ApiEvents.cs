@@ -190,8 +190,8 @@ internal sealed class ApiEvents(World world) : ApiChecker(world)
     }
 
     /// <summary>
-    /// Returns how a snapshot differs from the tree at a zxid, or null. Only data and mzxid are compared, because no watch event reports
-    /// changes to the other Stat fields.
+    /// Describes how a cache snapshot differs from the tree at a zxid; null if they match. Compares the set of paths, and each znode's data
+    /// and mzxid. The rest of the Stat is ignored, because some of its fields change without a watch event for that znode.
     /// </summary>
     private string? Difference(CachedTree snapshot, Zxid at)
     {

@@ -9,9 +9,12 @@ internal sealed class HandoverRule(World world) : MemberChecker
 {
     /// <param name="Committed">The last entry that the member knows to be committed.</param>
     /// <param name="Since">
-    /// When a batch first ended with committed entries unapplied and no progress since; null if there is no stall.
+    /// When the current stall began; null if there is none. A stall begins when a batch ends with committed entries unapplied. It ends when
+    /// the member applies an entry, installs a snapshot or completes a snapshot disk request.
     /// </param>
-    /// <param name="IsUnfit">Whether the member has been stalled long enough to notice it, and so must not start an election.</param>
+    /// <param name="IsUnfit">
+    /// Whether a snapshot has blocked the member from applying for so long that the member must not start an election.
+    /// </param>
     private record struct Stall(LogIndex Committed = default, TrueTime? Since = null, bool IsUnfit = false);
 
     private readonly Stall[] _stalls = new Stall[world.Scenario.Servers];

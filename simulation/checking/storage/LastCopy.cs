@@ -14,7 +14,8 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
-    // Indexed by server id: the disk's contents when the member last started, or null if the disk was never corrupted.
+    // Indexed by server id: the log that the disk had reported as flushed when the member last started. Null if the disk had neither been
+    // corrupted nor falsely reported a flush by then.
     private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];
     // Indexed by server id: the last entry of each corrupt log that the member has copied to its set-aside directory.
     private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];

@@ -93,8 +93,8 @@ public class ReplayTests
         var alone = Vectors.Import(new() { ["snapshot.5"] = snapshot.Bytes() });
         Vectors.Says("after transaction 0x5", alone.Error);
 
-        // 1371985504 is the digest of the empty tree, so the digest logged with transaction 6 matches. The import then assumes that
-        // ZooKeeper captured the snapshot's digest halfway through that transaction, and ignores the mismatch.
+        // ZooKeeper may capture a snapshot's digest halfway through the next transaction, so the import tolerates a mismatch if the next
+        // logged digest matches. Transaction 6 only creates a session, so its correct digest is that of the empty tree, 1371985504.
         var log = new LogFile().Txn(6, OpCode.CreateSession, writer => writer.Int(4000), digest: 1371985504).Bytes();
         Assert.Null(Vectors.Import(new() { ["snapshot.5"] = snapshot.Bytes(), ["log.6"] = log }).Error);
         log = new LogFile().Txn(6, OpCode.CreateSession, writer => writer.Int(4000), digest: 4711).Bytes();

@@ -15,8 +15,9 @@ internal enum ResponseFlags : byte
     /// <summary>The log has no room for more entries. The leader should try again later.</summary>
     Full = 2,
     /// <summary>
-    /// The follower's entry at <see cref="AppendResponse.Hint"/> has the same term as the leader's but a different chained checksum, so one
-    /// of the two logs is corrupt (docs/design/consensus.md#contradicting-members).
+    /// The follower's entry at <see cref="AppendResponse.Hint"/> differs from the leader's in a way that Raft rules out: it has the same
+    /// term but a different chained checksum, or it is committed but has a different term. One of the two logs is corrupt
+    /// (docs/design/consensus.md#contradicting-members).
     /// </summary>
     Contradicts = 4,
     /// <summary>The follower's process has recently paused repeatedly, so it should not become the leader.</summary>

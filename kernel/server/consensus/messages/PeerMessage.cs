@@ -47,7 +47,8 @@ internal enum PeerKind : byte
     /// <summary>The identity of the sender; the first frame on a link.</summary>
     Hello = 38,
     /// <summary>
-    /// Assigns a disk id to a server with an empty disk, and invites it to receive the log as a non-member until a reconfig adds it.
+    /// Invites a server with an empty disk to receive the log as a non-member until a reconfig adds it. The body echoes the disk id that
+    /// the server reported, so the offer is valid only for that disk.
     /// </summary>
     JoinOffer = 39,
     /// <summary>Asks which addresses the receiver's configuration lists for the sender.</summary>

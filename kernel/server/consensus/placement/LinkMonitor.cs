@@ -32,7 +32,7 @@ internal sealed class LinkMonitor(Settings settings, PeerTracker peers)
     public void RecordHandover(Instant now)
     {
         if (now < _backoffEnd)
-            return;   // this retries the same handover, so do not extend the backoff
+            return;   // a handover during the backoff does not extend the backoff
         if (now - _backoffEnd > (1 << DoublingsMax) * ShortestBackoff)
             _doublings = 0;
         _backoffEnd = now + (1 << _doublings) * ShortestBackoff;

@@ -99,8 +99,8 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     /// space, which the caller must fill.
     /// </summary>
     /// <remarks>
-    /// The length is compared too, because a child list can change without a new pzxid: after an import, a parent's pzxid may already be
-    /// higher than the zxid of a delete, which then leaves it unchanged.
+    /// The version of a child list is the parent's pzxid, which a delete never lowers. An imported pzxid may be higher than the zxid of a
+    /// later delete, so the list can shrink while its version stays the same. Comparing the length detects that case.
     /// </remarks>
     private bool FindOrBegin(int key, Zxid version, int length, out CachedBody body)
     {

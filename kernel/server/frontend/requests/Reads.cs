@@ -233,8 +233,8 @@ internal sealed class Reads(
 
     /// <summary>
     /// Counts the session's ephemeral znodes whose paths start with the given prefix. Returns false if the reply would exceed the list size
-    /// limit. Long partial matches also count towards that limit, because neither the request size nor the reply size bounds the work of
-    /// comparing them.
+    /// limit. A path that matches only a long part of the prefix costs CPU time but adds nothing to the reply. To bound that time, its
+    /// matching bytes beyond the first 256 also count towards the limit.
     /// </summary>
     private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, out int count)
     {

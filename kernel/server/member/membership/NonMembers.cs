@@ -70,8 +70,8 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
     public ulong DiskIdSinceChange(ServerId id) => _hasRunSinceChange[id.Value] ? PresentDiskId(id) : 0;
 
     /// <summary>
-    /// Starts replicating to connected non-members. This waits while a membership change is in progress: an uncommitted removal can be
-    /// undone, and the member's id must not have been given to another server by then.
+    /// Starts replicating to connected non-members. Does nothing during a membership change, because an uncommitted removal can be rolled
+    /// back. The restored member would then conflict with any non-member that had taken its server id.
     /// </summary>
     public void Replicate()
     {

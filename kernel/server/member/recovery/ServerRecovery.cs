@@ -159,7 +159,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>
-    /// Creates a new single-member cluster on an empty disk. There are no other members, so none must be checked for data.
+    /// Creates a new single-member cluster on an empty disk. A member of a larger cluster must first ask its peers whether they already
+    /// hold data, but this member has no peers.
     /// </summary>
     private void FoundEnsemble(Effects effects)
     {

@@ -3,8 +3,8 @@ namespace Quorate.Kernel.Storage;
 /// <summary>Receives what recovery finds, in this order: the superblock, a snapshot if there is one, then all entries after it.</summary>
 /// <remarks>
 /// Unless the cluster has a single member, entries are known to be committed only up to the highest <see cref="JournalEntry.Commit"/> seen
-/// so far. Later entries must be buffered until they commit. They fit in the in-memory log before the restart, so they fit again if its
-/// size is unchanged.
+/// so far. The sink must keep later entries in the in-memory log until they commit. That log held the same entries before the restart, so
+/// it has enough capacity unless its configured size was reduced.
 /// </remarks>
 internal interface IRecoverySink : ISnapshotContent
 {

@@ -266,8 +266,8 @@ public class ExpiryTests
     }
 
     /// <summary>
-    /// An idle server's next deadline is far away, so even a long pause, during which pings queue up unread, may overrun that deadline only
-    /// slightly.
+    /// A host detects a pause only by waking up late. If it was paused during a long planned sleep, it may wake up just slightly late,
+    /// although pings have been queued unread for the whole pause.
     /// </summary>
     [Fact]
     public void Expiry_waits_for_pending_input_even_if_the_host_wakes_up_only_slightly_late()

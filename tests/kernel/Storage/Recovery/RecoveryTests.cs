@@ -126,8 +126,8 @@ public class RecoveryTests
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("journal segment 1 was written by another member", next.Recovery.Refusal);
-        // By now the failed startup has written an id file that pairs dataLogDir with dataDir. That file must stay, so the error tells the
-        // operator to move only the journal files.
+        // On a real host, dataLogDir also holds an id file that pairs it with dataDir, written before recovery runs. Emptying dataLogDir
+        // would break that pairing, so the error tells the operator to move only the journal files.
         Assert.Contains("move only journal-* and tailmark out of dataLogDir", next.Recovery.Refusal);
     }
 

@@ -400,8 +400,8 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Reload();
             Assert.DoesNotContain(machine.Log.All, static line => line.Contains("rejects the new certificate", StringComparison.Ordinal));
         }
-        // Status may briefly report a problem based on what another member sent before its reload. Wait for that to clear, instead of
-        // calling Recovers, which would act on it.
+        // Status may briefly report a stale problem, based on what another member sent before reloading. Wait for the problem to clear. Do
+        // not call Recovers, because it would follow the advice that status prints for the stale problem.
         foreach (var machine in Three)
             await _operator.Until(async () => await machine.Status() is { Problems: [], FailuresSurvived: 1 });
     }

@@ -26,7 +26,7 @@ internal struct LoginState()
     /// <summary>Whether the <see cref="CachedAcl"/> permits the client to read.</summary>
     public bool MayReadCachedAcl { get; private set; }
 
-    /// <summary>Whether the client has got a null token, which ends a SASL exchange.</summary>
+    /// <summary>Whether the server has ended the SASL exchange by replying with a null token. Further SASL packets are rejected.</summary>
     public bool IsSaslOver { get; private set; }
 
     /// <summary>Replaces the identities, and invalidates the cached ACL result.</summary>
