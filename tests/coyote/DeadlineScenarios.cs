@@ -20,7 +20,7 @@ public class DeadlineScenarios
     public void A_timer_set_while_the_deadline_thread_exits_still_fires() => Exploration.Holds(SetUnderLockOfClient);
 
     [Fact]
-    public void Coyote_detects_a_deadline_thread_that_misses_a_timer_set_while_it_exits() =>
+    public void Coyote_detects_a_lost_timer_that_was_set_while_the_deadline_thread_was_exiting() =>
         Exploration.Finds(Race.DeadlinesEndAfterLooking, SetUnderLockOfClient, "Deadlock");
 
     [Fact]

@@ -34,7 +34,7 @@ public class InlineBatchScenarios
         Exploration.Finds(Race.InlineWhileAwake, () => Serve(Ending.Stops), "out of order");
 
     [Fact]
-    public void Coyote_detects_an_input_left_in_the_queue_after_an_inline_batch() =>
+    public void Coyote_detects_a_lost_kernel_thread_wakeup_for_input_queued_during_an_inline_batch() =>
         Exploration.Finds(Race.InlineForgetsInputs, () => Serve(Ending.Stops), "Deadlock");
 
     [Fact]

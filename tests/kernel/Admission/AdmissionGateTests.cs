@@ -57,7 +57,7 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void A_flooding_address_that_always_has_the_newest_connection_gets_only_every_second_turn()
+    public void A_connection_flood_from_one_address_gets_at_most_half_of_the_admission_turns()
     {
         Call(10, Stranger);
         var clients = Call(5);

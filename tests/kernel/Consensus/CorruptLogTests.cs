@@ -410,7 +410,7 @@ public class CorruptLogTests
     }
 
     [Fact]
-    public void A_ReadIndex_response_does_not_count_for_the_same_server_id_with_a_different_disk_id()
+    public void A_ReadIndex_response_is_credited_to_a_member_only_if_the_disk_id_matches()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

@@ -258,7 +258,7 @@ public class ThesisTests
     /// §4.2.2: a leader that removes itself leads until the change is committed, without counting itself. Then it steps down.
     /// </summary>
     [Fact]
-    public void A_leader_that_is_not_in_the_new_configuration_steps_down_when_it_is_committed()
+    public void A_removed_leader_steps_down_only_after_the_new_configuration_commits()
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);

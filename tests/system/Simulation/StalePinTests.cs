@@ -17,7 +17,7 @@ public sealed class StalePinTests
     }
 
     [Fact]
-    public async Task Replaying_planted_bugs_fails_if_no_seed_reveals_a_bug()
+    public async Task Replaying_planted_bugs_fails_if_one_of_them_goes_undetected()
     {
         var (code, output, _) = await Replay("None HerdEffect growth 1 1");
         Assert.Equal(1, code);

@@ -84,7 +84,7 @@ public class SlowDiskTests
     }
 
     [Fact]
-    public void A_lagging_follower_holds_back_syncs_and_stops_answering_pings_after_ten_seconds()
+    public void A_lagging_follower_stops_answering_pings_once_a_sync_has_waited_ten_seconds()
     {
         World.Connect("reader", 1);
         StallAndWrite(1);

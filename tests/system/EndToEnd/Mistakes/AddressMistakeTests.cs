@@ -202,7 +202,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Members_add_fails_but_keeps_the_new_role_and_client_port_of_a_stopped_member()
+    public async Task Members_add_does_not_roll_back_a_role_and_client_port_change_if_the_member_is_down()
     {
         await _operator[3].Stop();
         var line = $"server.3={_operator[3].Address}:observer;127.0.0.1:1";
