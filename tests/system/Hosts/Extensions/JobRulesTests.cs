@@ -23,8 +23,7 @@ public sealed class JobRulesTests
             ("Australia/Lord_Howe", "2024-04-06 15:00Z"), ("Australia/Lord_Howe", "2024-10-05 15:30Z"),
             ("America/Santiago", "2024-04-07 03:00Z"), ("America/Santiago", "2024-09-08 04:00Z"))
         from before in Gen.Int[0, 6 * 3_600_000]
-        // Without ICU, Windows cannot resolve IANA time zone names, so test only UTC there.
-        let zone = OperatingSystem.IsWindows() ? "UTC" : place.Item1
+        let zone = OperatingSystem.IsWindows() ? "UTC" : place.Item1   // without ICU, Windows cannot resolve IANA time zone names
         select (zone, At(place.Item2).AddMilliseconds(-before));
 
     private static readonly Gen<Visit[]> Histories = (
