@@ -5,9 +5,9 @@ namespace Quorate.Simulation;
 /// kind also occurs without others that might hide its effect.
 /// </summary>
 /// <remarks>
-/// Each random choice uses its own named stream, so adding a choice does not change the others. Never base a choice on <c>seed % n</c>: two
-/// such choices can be correlated so that some combinations never occur, and a campaign shard that runs every k-th seed would see only some
-/// of the outcomes.
+/// Each random choice uses its own named stream, so adding a choice does not change the others. Never base a choice on the seed modulo a
+/// number: two such choices can be correlated so that some combinations never occur, and a campaign shard that runs every k-th seed would
+/// see only some of the outcomes.
 /// </remarks>
 internal static class Swarm
 {
