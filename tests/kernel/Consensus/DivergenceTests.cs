@@ -1,6 +1,7 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Consensus;
 
@@ -85,6 +86,13 @@ public class DivergenceTests
         Compare(2, 64, isSame: false);
         Compare(3, 64, isSame: false, term: 2);
         Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 3));
+    }
+
+    [Fact]
+    public void A_member_offers_no_digest_for_comparison_at_an_entry_that_it_has_not_applied()
+    {
+        IReplica replica = SoloWorld.Serving().Server;
+        Assert.Null(replica.StateAt(new(1 << 20)));
     }
 
     private void Compare(int member, ulong index, bool isSame, uint term = 1) =>

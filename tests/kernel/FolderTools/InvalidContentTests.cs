@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Members;
 using Quorate.Kernel.Primitives;
 using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
@@ -147,6 +148,23 @@ public class InvalidContentTests
         snapshot.Node("/other-twin", czxid: 2);
         snapshot.Node("/\u007f", czxid: 1);
         Assert.Null(Vectors.Import(new() { ["snapshot.3"] = snapshot.Bytes() }).Error);
+    }
+
+    [Fact]
+    public void A_journal_entry_is_rejected_if_its_imported_transaction_belongs_at_another_index()
+    {
+        var log = new ZooKeeperLog("log.1", Vectors.Bytes("log.1"));
+        Assert.True(log.MoveNext());
+        var command = new Command { Kind = CommandKind.Imported, Body = log.Current.Transaction };
+        var body = new byte[CommandCodec.Length(command)];
+        CommandCodec.Write(body, command, default);
+        var position = Chain.PositionOf(log.Current.Header.Zxid);
+        var entry = new JournalEntry { Index = position.Index, Term = position.Term };
+        EntryChecks.Require(entry, body, entry.Term);
+
+        var misplaced = entry with { Index = entry.Index.Next };
+        var error = Assert.Throws<InvalidContentException>(() => EntryChecks.Require(misplaced, body, entry.Term));
+        Vectors.Says("out of place", error.Message);
     }
 
     private static SoloWorld Populated()

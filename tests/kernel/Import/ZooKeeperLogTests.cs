@@ -175,6 +175,34 @@ public class ZooKeeperLogTests
         Assert.DoesNotContain("truncated to", Read(bytes).Flaw, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_search_for_records_after_a_zeroed_region_does_not_read_it_once_per_byte()
+    {
+        const int zeros = 100_000;
+        var good = Vectors.Bytes("log.1");
+        var firstEnd = Ends(good)[0];
+        using var file = new CountingFile([.. good[..firstEnd], .. new byte[zeros], .. good[firstEnd..]]);
+        var log = new ZooKeeperLog("log.1", file);
+        while (log.MoveNext()) { }
+        Vectors.Says("although complete records follow", log.Error);
+        Assert.InRange(file.Reads, 1, zeros / 100);
+    }
+
+    private sealed class CountingFile(byte[] bytes) : FileBytes
+    {
+        private readonly FileBytes _file = bytes;
+
+        public int Reads { get; private set; }
+
+        public override ReadOnlyMemory<byte> Read(long offset, int length)
+        {
+            Reads++;
+            return _file.Read(offset, length);
+        }
+
+        public override void Dispose() => _file.Dispose();
+    }
+
     /// <summary>Returns the offset at which each record of the given log ends.</summary>
     private static List<int> Ends(byte[] bytes)
     {

@@ -79,6 +79,13 @@ public class ZooKeeperSnapshotTests
             Assert.Equal(length == firstSeal, ZooKeeperSnapshot.TryRead("snapshot.16", good[..length], out _, out _));
     }
 
+    [Fact]
+    public void A_file_with_the_wrong_magic_is_reported_as_not_being_a_snapshot()
+    {
+        Assert.False(ZooKeeperSnapshot.TryRead("snapshot.1", Vectors.Bytes("log.1"), out _, out var flaw));
+        Vectors.Says("This is not a ZooKeeper snapshot", flaw);
+    }
+
     private sealed class Content : IZooKeeperSnapshotSink
     {
         public Content(ZooKeeperSnapshot snapshot) => Assert.Null(snapshot.ReadInto(this));

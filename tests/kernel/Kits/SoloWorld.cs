@@ -44,6 +44,9 @@ internal sealed class SoloWorld : TestHost, ITrace
     /// <summary>The operation, path and result of each audited request, or null if audit logging is disabled.</summary>
     public List<string>? Audit { get; init; }
 
+    /// <summary>The session connects and disconnects that the server has reported, or null if they are not recorded.</summary>
+    public List<string>? SessionLog { get; init; }
+
     /// <summary>Whether disk requests stay pending until the test calls <see cref="Finish"/>.</summary>
     public bool SlowDisk { get; set; }
 
@@ -68,6 +71,12 @@ internal sealed class SoloWorld : TestHost, ITrace
 
     void ITrace.Requested(in AuditedRequest request) =>
         Audit!.Add($"{request.Operation} '{Encoding.UTF8.GetString(request.Path)}' {request.Error}");
+
+    void ITrace.SessionConnected(SessionId session, ReadOnlySpan<byte> endpoint, int timeoutMilliseconds) =>
+        SessionLog?.Add($"{session.Value} connected from {Encoding.UTF8.GetString(endpoint)}");
+
+    void ITrace.SessionDisconnected(SessionId session, ReadOnlySpan<byte> endpoint, bool hasWritten) =>
+        SessionLog?.Add($"{session.Value} disconnected from {Encoding.UTF8.GetString(endpoint)}");
 
     void ITrace.Log(LogSeverity level, ulong subject, string text) => Log.Add($"{level}: {text}");
 

@@ -53,4 +53,21 @@ public class AuditTrailTests
         world.Client().Request("unknown", (OpCode)108, static w => RequestFrames.Text(w, "/secret")).SendAll();
         Assert.Equal(["108 '' SessionClosedRequireSaslAuth"], world.Audit);
     }
+
+    [Fact]
+    public void A_client_that_expects_a_different_cluster_is_audited_as_an_authentication_failure()
+    {
+        var world = new SoloWorld(new() { EnsembleNames = ["ours"] }) { Audit = [] }.Start();
+        world.Client().Auth("ensemble", "theirs").SendAll();
+        Assert.Equal(["Auth 'ensemble' AuthFailed"], world.Audit);
+    }
+
+    [Fact]
+    public void Writes_replayed_from_the_journal_are_audited_in_case_the_crash_lost_their_records()
+    {
+        _world.Client().Create("/a").SendAll().Create("/b").SendAll();
+        _world.Audit!.Clear();
+        _world.KillAndRestart();
+        Assert.Equal(["Create '/a' Ok", "Create '/b' Ok"], _world.Audit);
+    }
 }

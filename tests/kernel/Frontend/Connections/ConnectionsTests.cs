@@ -79,5 +79,29 @@ public class ConnectionsTests
         Assert.InRange(_watches.RetainedBytes, 0, peak / 2);
     }
 
+    [Fact]
+    public void The_server_releases_the_watch_slots_of_a_closed_connection_and_keeps_the_other_watches()
+    {
+        var world = new FrontWorld(limits: new() { ClientBytes = 8 << 20, FrameBytes = 64 << 10 });
+        var (greedy, other) = (world.Client(), world.Client());
+        greedy.Call(RequestFrames.SetWatches(0, [], [.. Enumerable.Range(0, 4000).Select(static i => $"/{i}")], []));
+        other.Call(RequestFrames.SetWatches(0, [], ["/kept"], []));
+        world.Close(greedy);
+        Assert.True(world.Front.Budget.HasSlotsToRelease);
+
+        for (var batch = 0; batch < 100; batch++)
+            world.Front.Budget.BeginBatch();
+        Assert.False(world.Front.HasUnusedWatches);
+        Assert.EndsWith(" /kept", other.Call(RequestFrames.Create(1, "/kept")).Event, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_address_of_a_writer_is_logged_when_it_connects_and_when_it_closes_its_session()
+    {
+        var world = new SoloWorld { SessionLog = [] }.Start();
+        var session = world.Client().Create("/a").CloseSession().SendAll().Session;
+        Assert.Equal([$"{session} connected from 10.0.0.1:4711", $"{session} disconnected from 10.0.0.1:4711"], world.SessionLog);
+    }
+
     private Connection Open(ulong id) => _connections.Open(new(id), [], Instant.Never)!;
 }

@@ -81,6 +81,23 @@ public class WriteWindowTests
         Assert.True(_members[0].Window.HasRoom);
     }
 
+    [Fact]
+    public void A_queued_light_writer_overtakes_a_bulk_writer_while_the_write_window_is_full()
+    {
+        var world = new FrontWorld();
+        var (bulk, light) = (world.Client(), world.Client());
+        for (var xid = 1; !bulk.IsThrottled; xid++)
+            bulk.Send(RequestFrames.SetData(xid, "/", new('x', WriteBytes)));
+        Assert.True(world.Front.WaitingToPropose.HasBulk);
+        world.MayPropose = false;
+        light.Send(RequestFrames.Create(1, "/a"));
+
+        world.MayPropose = true;
+        world.Pump();
+        world.Apply();
+        Assert.Equal(["1 Ok"], light.TakeAll());
+    }
+
     /// <summary>
     /// Sends one write from each member through the idle log, so that its write window learns the baseline latency. In a real server, a
     /// client's handshake provides this measurement.

@@ -214,6 +214,25 @@ public class ReadTests
         Assert.Equal((error, bodyLength), (reply.Error, reply.Body.Length));
     }
 
+    [Theory]
+    [InlineData(OpCode.GetChildren, 0)]
+    [InlineData(OpCode.GetChildren2, 68)]
+    public void A_request_for_the_first_children_returns_part_of_a_list_that_exceeds_the_limit(OpCode op, int statBytes)
+    {
+        var client = new FrontWorld(limits: new() { ListBytes = 100 }).Client();
+        client.Call(RequestFrames.Create(1, "/a"));
+        for (var i = 10; i < 40; i++)
+            client.Call(RequestFrames.Create(1, $"/a/item{i}"));
+
+        var reply = client.Call([.. RequestFrames.Read(2, op, "/a"), .. ReadRequest.FirstChildren]);
+        Assert.Equal(ErrorCode.Ok, reply.Error);
+        var reader = new JuteReader(reply.Body);
+        Assert.Equal(10, reader.Int());
+        for (var i = 0; i < 10; i++)
+            Assert.StartsWith("item", Encoding.UTF8.GetString(reader.Buffer(out _)), StringComparison.Ordinal);
+        Assert.Equal(statBytes, reader.Rest.Length);
+    }
+
     private static byte[] MultiRead(params (OpCode Op, string Path)[] reads) => RequestFrames.Request(1, OpCode.MultiRead, w =>
     {
         foreach (var (op, path) in reads)

@@ -134,6 +134,15 @@ public class StatisticsTests
         Assert.Equal(TimeSpan.FromSeconds(5), world.Server.Admin.Uptime);
     }
 
+    [Fact]
+    public void Connection_statistics_record_the_xid_of_the_last_answered_request()
+    {
+        var world = new FrontWorld();
+        var client = world.Client();
+        client.Call(RequestFrames.Create(42, "/a"));
+        Assert.Equal(42, world.Front.Connections.FindBySession(new(client.Session))!.Statistics.LastCxid);
+    }
+
     private static void AssertBytes(SoloWorld world)
     {
         var (snapshots, journal) = world.Server.Admin.DiskBytes;

@@ -172,6 +172,21 @@ public class EnsembleReportTests
         Assert.Equal(1, Report(world, 1).FailuresSurvived);
     }
 
+    [Fact]
+    public void Members_that_have_never_started_are_not_reported_as_copies_of_one_data_directory()
+    {
+        var world = World();
+        foreach (var id in (byte[])[4, 5])
+            world.Replace(new(world, world.Settings with { Id = new(id) }));
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig($"{ReconfigHelpers.Line(4, "observer")},{ReconfigHelpers.Line(5, "observer")}", leaving: null);
+        world.Run(SyncTimeout);
+
+        var members = Report(world, 1).Members;
+        Assert.Equal(2, members.Count(static member => member.Member.Id.Value > 3));
+        Assert.All(members, static member => Assert.Null(member.SharesDiskIdWith));
+    }
+
     private static ServerWorld World(int voters = 3, int observers = 0)
     {
         var world = new ServerWorld(voters, observers, new(), new(), static (_, _) => { }, static _ => { });

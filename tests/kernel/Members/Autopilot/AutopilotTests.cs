@@ -228,6 +228,53 @@ public sealed class AutopilotTests
         Assert.Equal(isRefused, _output.Exists(static line => line.Contains("/etc/members", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public void Autopilot_restarts_the_stability_period_of_a_wiped_member_that_was_silent()
+    {
+        Start(3);
+        Wipe(3);
+        Run(5);
+        _world.Isolate(3);
+        Run(10);
+        _world.Heal();
+        Run(9);
+        Assert.Equal(0, Leader.Admin.ReplacedDisks);
+        Run(6);
+        Assert.True(Serves(3));
+    }
+
+    [Fact]
+    public void The_leader_does_not_remove_itself_while_its_only_possible_successor_has_a_hung_disk()
+    {
+        Start(4);
+        _world[3].Step(InputKind.PeerDisconnected, 4, default);
+        _world[4].Step(InputKind.PeerDisconnected, 3, default);
+        _world[2].IsDiskSlow = true;
+        Want([2, 3, 4], at: [1, 2, 3, 4]);
+        AssertMembers("1 2 3 4");
+        _world[2].IsDiskSlow = false;
+        AssertMembers("2 3 4");
+    }
+
+    [Fact]
+    public void Autopilot_does_not_announce_a_planned_change_that_it_cannot_propose()
+    {
+        Start(3);
+        Run(1);
+        var end = Leader.LogEnd;
+        _world[2].IsDiskSlow = true;   // the plan waits until member 2 has flushed the barrier entry
+        Want([1, 2], at: [1, 2, 3]);
+        for (var step = 0; step < 1000 && Leader.LogEnd == end; step++)
+            _world.Run(TimeSpan.FromMilliseconds(10));
+        Assert.NotEqual(end, Leader.LogEnd);
+
+        _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.StopWrites, default);
+        _world.Settle();
+        _world[2].IsDiskSlow = false;
+        AssertMembers("1 2 3");
+        Assert.DoesNotContain(_output, static line => line.Contains("Autopilot is changing", StringComparison.Ordinal));
+    }
+
     private void Start(int members, int observers = 0)
     {
         var settings = new Settings { Autopilot = true, MembersFile = "/etc/members" };

@@ -48,4 +48,17 @@ public sealed class RestartTests
 
         Assert.Equal((end.Index, end.Index.Previous), (world.Server.LogEnd, world.Server.Machine.AppliedIndex));
     }
+
+    [Fact]
+    public void A_standalone_server_that_is_shutting_down_replies_to_a_write_that_is_still_being_flushed()
+    {
+        var world = SoloWorld.Serving();
+        var client = world.Client();
+        world.SlowDisk = true;
+        client.Create("/a").SendAll();
+        world.Execute(OperatorRequest.Stop);
+        world.SlowDisk = false;
+        world.Finish();
+        client.Expect("create /a").ExpectClose();
+    }
 }

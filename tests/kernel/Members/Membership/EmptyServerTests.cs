@@ -32,10 +32,37 @@ public class EmptyServerTests
         Assert.Contains(_log, static line => line.Contains("does not include this member. To add it", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void After_a_majority_is_wiped_both_sides_report_the_different_data_directories()
+    {
+        Wipe(2);
+        Wipe(3);
+        _world.Run(TimeSpan.FromSeconds(30));
+        Assert.Equal("A majority is missing: member 1 of 1 2 3 sees a different data directory on 2, 3.", _world[1].Server.Admin.Missing);
+        var obstacle = _world[2].Server.ReportEnsemble().JoinObstacle;
+        Assert.Contains("member 2 has a different data directory", obstacle, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_empty_server_contacts_the_cluster_members_that_its_configuration_omits()
+    {
+        _world[2].Settings = _world[2].Settings with { Ensemble = [.. _world[2].Settings.Ensemble.Take(2)] };
+        Wipe(2);
+        _world.Run(_world.Settings.ElectionTimeout);
+        Assert.Contains(_world[2].Server.Contacts, static server => server.PeerAddress == "member-3:2888");
+    }
+
     private void StartEmpty(Settings settings)
     {
         _world.Replace(new(_world, settings));
         _world.Restart(settings.Id.Value);
         _world.Run(settings.ElectionTimeout);
+    }
+
+    private void Wipe(int id)
+    {
+        _world.End(id, keeps: null);
+        _world[id].Disk = new();
+        _world.Restart(id);
     }
 }

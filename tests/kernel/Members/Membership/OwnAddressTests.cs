@@ -92,6 +92,23 @@ public sealed class OwnAddressTests
     public void IsLoopback_matches_only_localhost_and_loopback_IP_addresses(string host, bool isLoopback) =>
         Assert.Equal(isLoopback, HostName.IsLoopback(host));
 
+    [Fact]
+    public void A_member_learns_its_new_address_from_a_peer_with_an_empty_data_directory()
+    {
+        var world = new ServerWorld(voters: 1, observers: 1, new(), new(), static (_, _) => { }, static _ => { },
+            static (self, line) => line.Id == self ? line with { PeerAddress = "" } : line);
+        world.Elect(1);
+        world.End(1, keeps: null);
+        world.End(2, keeps: null);
+        var settings = world[2].Settings;
+        world[2].Settings = settings with { Ensemble = [new(new(1), "moved:2888"), settings.Ensemble[1]] };
+        world[2].Disk = new();
+        world.Restart(1);
+        world.Restart(2);
+        world.Run(TimeSpan.FromSeconds(5));
+        Assert.Equal("moved:2888", Addresses(world[1].Server)[0]);
+    }
+
     private static string[] Addresses(Kernel.Server server) => [.. server.MemberList!.Members.Select(static member => member.PeerAddress)];
 
     private ServerWorld Found(Func<ServerId, EnsembleMember, EnsembleMember> configured) =>
