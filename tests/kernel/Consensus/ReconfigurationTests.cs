@@ -154,4 +154,11 @@ public class ReconfigurationTests
         Assert.Equal("BadArguments",
             Outcome(joining: string.Join(',', Enumerable.Range(4, 15).Select(id => $"server.{id}={host}{id}:2888:3888:observer;2181"))));
     }
+
+    [Fact]
+    public void A_server_line_without_addresses_keeps_that_member_in_the_cluster()
+    {
+        Assert.Equal("1 2 3", Outcome(joining: "server.3=", leaving: "3"));
+        Assert.Equal("1 2 3", Outcome(members: $"{Line(1)},{Line(2)},server.3="));
+    }
 }

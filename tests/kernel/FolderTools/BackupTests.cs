@@ -315,6 +315,24 @@ public class BackupTests
         Assert.Contains("there is trailing data after the end", Backups.Read([.. backup, 0]).Refusal, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_backup_with_the_header_of_another_backup_is_rejected()
+    {
+        var reading = Backups.Read([.. Populated(more: 1)[..BackupReader.HeaderBytes], .. Populated()[BackupReader.HeaderBytes..]]);
+        Assert.Contains("the snapshot differs from the one in the header", reading.Refusal, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_restored_server_takes_timestamps_from_its_own_clock_even_if_the_backup_is_dated_later()
+    {
+        var backup = Populated();
+        var earlier = DateTimeOffset.FromUnixTimeMilliseconds(Backups.Read(backup).Machine.AppliedTime.Milliseconds).AddMinutes(-10);
+        var time = new ManualTime(earlier);
+        using var server = MemoryEnsemble.Start(Options() with { Disk = Backups.Restore(backup), Time = time });
+        var stamped = DateTimeOffset.FromUnixTimeMilliseconds(server.Members[0].Server.Machine.AppliedTime.Milliseconds);
+        Assert.InRange(stamped, earlier, earlier.AddMinutes(1));
+    }
+
     private void HoldsTheState(MemoryDisk[] disks, byte[] backup)
     {
         var summary = Backups.Read(backup).Summary!;

@@ -136,6 +136,27 @@ public sealed class UndoTests
         Assert.Contains("is intact, but cannot be applied", world.Server.Failure, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_offline_backup_of_an_intact_data_directory_can_be_restored_with_its_sessions()
+    {
+        var world = SoloWorld.Serving();
+        world.Client().Ephemeral("/lock").Call();
+        var backup = OfflineBackup(world, new());
+        Assert.Null(new FolderRestore(backup, seed: 1, world.Now.Wall, keepsSessions: true).Refusal);
+        Assert.Equal(1, backup.Machine.Tree.EphemeralCount);
+    }
+
+    [Fact]
+    public void An_offline_backup_records_the_members_term_even_if_no_log_entry_has_that_term()
+    {
+        var world = SoloWorld.Serving();
+        var term = world.Server.Raft.Term.Next;
+        var folder = new StorageHarness(world.Disk).Restarted();
+        folder.Superblock.Write(folder.Superblock.State with { Term = term }, folder.Effects);
+        folder.Settle();
+        Assert.Equal(term, OfflineBackup(world, new()).Summary!.NewestTerm);
+    }
+
     /// <summary>
     /// Returns a copy of the given journal segment with an extra entry that has valid checksums but a command that no server can apply.
     /// </summary>
@@ -163,9 +184,11 @@ public sealed class UndoTests
     private static List<Zxid> HistoryOf(SoloWorld world) =>
         Inspect(world, new(new ZnodeHistory("/"))).History!.Events.ConvertAll(static change => change.Zxid);
 
-    private static BackupReader BackupAt(SoloWorld world, Zxid zxid)
+    private static BackupReader BackupAt(SoloWorld world, Zxid zxid) => OfflineBackup(world, new(zxid));
+
+    private static BackupReader OfflineBackup(SoloWorld world, FolderInspection inspection)
     {
-        var backup = new FolderBackup(Inspect(world, new(zxid)), world.Now.Wall);
+        var backup = new FolderBackup(Inspect(world, inspection), world.Now.Wall);
         var disk = new CrashingDisk();
         Run(disk, backup.Begin, (ticket, outcome, _, next) => backup.Completed(ticket, outcome, next));
         return Backups.Read([.. backup.Header, .. disk[DiskFileKind.Snapshot, 1]]);

@@ -229,6 +229,22 @@ public class AccessTests
         });
     }
 
+    [Theory]
+    [InlineData(8, true), InlineData(31 - 8, false)]
+    public void A_client_needs_the_DELETE_permission_on_the_parent_to_delete_a_container(int permissions, bool isAllowed)
+    {
+        var driver = new MachineDriver();
+        var session = driver.OpenSession();
+        Assert.Equal(ErrorCode.Ok, Write(1, OpCode.CreateContainer, driver.CreateRecord("/container", flags: 4, "")));
+        var setAcl = new JuteBytes().Text("/").Raw(AclBytes.List((permissions, "world", "anyone"))).Int(-1);
+        Assert.Equal(ErrorCode.Ok, Write(2, OpCode.SetAcl, setAcl.ToArray()));
+        var error = Write(3, OpCode.DeleteContainer, new JuteBytes().Text("/container").ToArray());
+        Assert.Equal(isAllowed ? ErrorCode.Ok : ErrorCode.NoAuth, error);
+        Assert.Equal(isAllowed, driver.Machine.Tree.Find("/container"u8) == Tree.None);
+
+        ErrorCode Write(ulong number, OpCode op, byte[] record) => driver.Write(session, number, attachment: 1, op, record).Error;
+    }
+
     private static AclTable Lists() => new(new Blobs(), key: 7);
 
     private static bool Allows((int, string?, string?)[] entries, Permissions any, byte[] identities) =>

@@ -41,4 +41,25 @@ public class SlabCompactionTests
                 Assert.InRange(slab.RetainedBytes, 0, positions * (ElementBytes + sizeof(int)) + (most + ChunkSlots) * sizeof(int));
             }
         }, iter: 20);
+
+    [Fact]
+    public void Compaction_releases_the_hash_buckets_of_removed_slots()
+    {
+        const int Count = 8 * Slab<Znode>.SpareSlots;
+        var slab = new Slab<Znode>();
+        var chains = new HashChains<Znode>(slab);
+        for (var hash = 0u; hash < Count; hash++)
+        {
+            var slot = slab.Take();
+            slab[slot].Hash = hash;
+            chains.Add(slot);
+        }
+        for (var slot = 0; slot < Count; slot++)
+        {
+            chains.Remove(slot);
+            slab.Return(slot);
+        }
+        chains.Compact();
+        Assert.InRange(chains.RetainedBytes, 0, Slab<Znode>.SpareSlots * sizeof(int));
+    }
 }

@@ -52,6 +52,18 @@ public class EmptyServerTests
         Assert.Contains(_world[2].Server.Contacts, static server => server.PeerAddress == "member-3:2888");
     }
 
+    [Fact]
+    public void An_empty_server_learns_of_members_that_its_configuration_does_not_list()
+    {
+        var settings = _world[1].Settings;
+        _world.Elect(2);
+        _world.End(2, keeps: null);   // a leader would let the server join, which also tells it the membership
+        _world.End(3, keeps: null);
+        StartEmpty(settings with { Id = new(4), Ensemble = [settings.Ensemble[0], new(new(4), "member-4:2888")] });
+        Assert.False(_world[4].Server.Lifecycle.IsInEnsemble);
+        Assert.Equal([1, 2, 3, 4], _world[4].Server.Contacts.Select(static server => (int)server.Id.Value).Order());
+    }
+
     private void StartEmpty(Settings settings)
     {
         _world.Replace(new(_world, settings));

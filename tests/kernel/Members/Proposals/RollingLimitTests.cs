@@ -87,4 +87,21 @@ public class RollingLimitTests
         world.Run(TimeSpan.FromSeconds(5));
         Assert.All(world.All, member => Assert.Equal(world[2].Server.Machine.Digest, member.Server.Machine.Digest));
     }
+
+    [Fact]
+    public void Startup_fails_with_advice_if_the_uncommitted_entries_no_longer_fit_in_the_log_buffer()
+    {
+        var world = new ServerWorld(3, 0, new(), new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("c", 1);
+        world.Isolate(1);
+        for (var i = 0; i < 200; i++)
+            world.Client("c").Set("/", new string('x', 900));
+        world.Run(2 * world.Settings.ElectionTimeout);
+        world.End(1, keeps: null);
+        world[1].Limits = s_small;
+        world.Restart(1);
+        world.Settle();
+        Assert.Contains("Start the server with the previous jute.maxbuffer", world[1].Server.Failure, StringComparison.Ordinal);
+    }
 }

@@ -234,6 +234,23 @@ public class SnapshotInstallTests
         Assert.Equal(leader.Server.Machine.Digest, world[3].Server.Machine.Digest);
     }
 
+    [Fact]
+    public void The_leader_abandons_a_snapshot_transfer_if_the_follower_asks_for_an_offset_beyond_the_file()
+    {
+        var world = WithFollowerBehind(stateBytes: 2_000_000);
+        var (leader, follower) = (world[1], world[3]);
+        var snapshot = leader.Disk.Files.Where(static file => file.Kind == DiskFileKind.Snapshot).Max(static file => file.Number);
+        var frame = new byte[PeerCodec.HeaderBytes + SnapshotProgressReport.Length];
+        var report = new SnapshotProgressReport(snapshot, Wanted: 1, ChunkOffset: long.MaxValue, PortionResponse.Continue);
+        report.Write(frame.AsSpan(PeerCodec.HeaderBytes));
+        PeerCodec.Seal(frame, PeerKind.SnapshotResponse, follower.Server.Raft.Identity, follower.Server.Raft.Term);
+        leader.Step(InputKind.PeerFrame, follower.Id.Value, frame);
+
+        // A leader that kept the transfer would spin on its expired resend timer, which ServerMember detects.
+        world.Run(2 * world.Settings.ElectionTimeout);
+        ExpectCatchUp(world);
+    }
+
     /// <summary>
     /// Returns a cluster with 150 kB of data, in which member 3 has fallen behind and is being sent a snapshot. Member 3 has a connected
     /// client, and its disk requests stay pending until the test completes them.

@@ -142,6 +142,27 @@ public class DifferingImportTests
         Assert.All(members, static member => Assert.Equal((0, 0), (member.Warnings.Count, member.Server.Machine.Tree.EphemeralCount)));
     }
 
+    [Fact]
+    public void A_restart_while_discarding_an_import_does_not_overwrite_the_saved_copy()
+    {
+        var world = new TakeoverWorld(3, 1, Small);
+        Follow(world, 1, 'a').TakeOver(1);
+        Follow(world, 2, 'a').TakeOver(1);
+        Assert.True(world.Until(world.Agree));
+        var late = Follow(world, 3, 'b');
+        late.TakeOver(1);
+        Assert.True(world.StepUntil(() => HasFilesSetAside(late)));
+        late.Stop();
+        var saved = SavedSuperblock();
+        late.Start();
+        Assert.Equal("b", DataOf(late));
+        Assert.True(world.Until(world.Agree));
+        Assert.Equal(saved, SavedSuperblock());
+
+        byte[] SavedSuperblock() =>
+            Perform(late, static effects => effects.DiskRead(default, new(DiskFileKind.SetAsideSuperblock, 0), 0, 1 << 20));
+    }
+
     /// <summary>
     /// Starts a member that tails a simulated ZooKeeper server. That server's tree has the znode /a, /b or /c, depending on
     /// <paramref name="state"/>. Its later transactions only open and close sessions.

@@ -97,6 +97,31 @@ public class TakeoverTests
         Assert.True(member.Server.Machine.Zxid.Epoch.Value > 9);
     }
 
+    [Fact]
+    public void An_import_ends_only_after_a_term_above_the_accepted_epoch_is_durable()
+    {
+        var source = new ZooKeeperMember();
+        source.Append(new(new(new Term(1), 1), 0));
+        source.Snapshot();
+        var member = new TakeoverWorld(3, 1, Small).Follow(1, source, LeftToTail);
+        member.CatchUp(hasEnded: true);
+        FinishDiskRequests();
+        member.Post(InputKind.Operator, (ulong)OperatorRequest.TakeOver, BitConverter.GetBytes(7u));
+        member.DeliverNext();
+        Assert.True(member.Server.Raft.IsImporting);
+        FinishDiskRequests();
+        Assert.False(member.Server.Raft.IsImporting);
+        member.Stop();
+        member.Start();
+        Assert.Equal(new(8), member.Server.Raft.Term);
+
+        void FinishDiskRequests()
+        {
+            while (member.DeliverNext())
+                ;
+        }
+    }
+
     private static Txn[] Epoch(uint epoch, int[] choices) =>
         [.. choices.Select((choice, i) => new Txn(new(new Term(epoch), (uint)i + 1), choice))];
 

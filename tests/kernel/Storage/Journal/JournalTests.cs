@@ -268,4 +268,37 @@ public class JournalTests
             effects.Clear();
         }
     }
+
+    [Fact]
+    public void The_journal_is_not_idle_while_an_entry_waits_to_be_submitted()
+    {
+        var folder = StorageHarness.Founded().Append(1, "a").Rest();
+        Assert.True(folder.Journal.Idle);
+        Assert.False(folder.Append(1, "b").Journal.Idle);
+    }
+
+    [Fact]
+    public void A_segment_is_deleted_only_after_the_next_one_has_a_flushed_record()
+    {
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a").Append(1, "b").Submit();
+        folder.Journal.DropBelow(new(2), pinned: LogIndex.Max, bytes: 0, folder.Effects);
+        Assert.True(folder.Settle().Disk.Has(DiskFileKind.Journal, 1));
+        folder.Journal.DropBelow(new(2), pinned: LogIndex.Max, bytes: 0, folder.Effects);
+        Assert.False(folder.Settle().Disk.Has(DiskFileKind.Journal, 1));
+    }
+
+    [Fact]
+    public void Recovery_rejects_a_segment_of_an_unsupported_older_format_version()
+    {
+        const uint Version = FormatVersion.First - 1;
+        var folder = StorageHarness.Founded().Append(1, "a").Rest();
+        var file = folder.Disk[DiskFileKind.Journal, 1];
+        var magic = BitConverter.ToUInt64(file);
+        SealedBlock.Read(file, magic, out var payload);
+        foreach (var offset in (int[])[0, SegmentHeader.PageBytes])
+            SealedBlock.Seal(file.AsSpan(offset, SegmentHeader.Bytes), magic, payload.Length, Version);
+        folder.Disk[DiskFileKind.Journal, 1] = file;
+        Assert.Equal(RecoveryResult.Refused, folder.Recover());
+        Assert.Contains($"journal segment 1 has format version {Version}", folder.Recovery.Refusal, StringComparison.Ordinal);
+    }
 }

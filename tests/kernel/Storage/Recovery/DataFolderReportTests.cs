@@ -73,4 +73,13 @@ public class DataFolderReportTests
         var classifier = new JournalClassifier([segment], firstSegment: 2, namedSegment: 1, last: new(10), tornTail: null);
         Assert.Equal(Enumerable.Repeat(RecordStatus.Superseded, 3), classifier.ClassifyRecords(segment));
     }
+
+    [Fact]
+    public void A_first_record_that_does_not_follow_the_position_in_the_segment_header_is_reported_as_corrupt()
+    {
+        var file = Filled().Disk[DiskFileKind.Journal, 1];
+        var second = (int)DataFolderReport.Segment(1, StorageHarness.DiskId, file).Records[1].Offset;
+        var report = DataFolderReport.Segment(1, StorageHarness.DiskId, [.. file[..SegmentHeader.RecordsAt], .. file[second..]]);
+        Assert.Equal(BlockCondition.Corrupt, report.Records[0].Condition);
+    }
 }

@@ -420,4 +420,14 @@ public class SnapshotStreamTests
             transfer.AssertReceived();
         }, iter: 60, print: run => $"[{string.Join(' ', run.Item1)}] {string.Join(' ', run.Item2)} {run.Item3}");
     }
+
+    [Fact]
+    public void A_read_error_while_loading_a_snapshot_is_not_reported_as_corruption()
+    {
+        var effects = new Effects();
+        var loader = new SnapshotLoader(new(Number: 3, Bytes: 1000), new RecordingSink(), new());
+        loader.Begin(effects);
+        loader.Completed(effects[0].Ticket, DiskOutcome.Failed, [], effects);
+        Assert.Equal("snapshot 3 could not be read at offset 0.", loader.Failure);
+    }
 }
