@@ -231,6 +231,60 @@ public sealed class AdmissionGateTests
     public void After_random_events_the_admission_gate_becomes_idle_and_regains_its_full_capacity() =>
         Gen.Select(Gen.Int[0, 8], Gen.Int[0, 100]).Array[0, 300].Sample(static events => new AdmissionGateTests().Survive(events));
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Accepts_stay_rate_limited_after_an_overload_only_if_admitted_connections_get_answers(bool areAnswered)
+    {
+        var pacer = new AcceptPacer();
+        pacer.Tick(waitingAddresses: 2000, queueDelay: TimeSpan.FromSeconds(2));
+        for (var tick = 0; tick < 100; tick++)
+        {
+            pacer.CountAdmission();
+            if (areAnswered)
+                pacer.CountAnswer();
+            pacer.Tick(waitingAddresses: 1, queueDelay: TimeSpan.Zero);
+        }
+        Assert.Equal(areAnswered, pacer.Backlog is not null);
+    }
+
+    [Fact]
+    public void Expensive_handshakes_shrink_the_admission_window()
+    {
+        for (var i = 0; i < 20; i++)
+        {
+            Call(1, tls: true);
+            _now += TimeSpan.FromMilliseconds(100);
+            _gate.RecordAnswer(Assert.Single(OpenAll()), _now);
+        }
+        Call(100, tls: true);
+        Assert.Equal(2, OpenAll().Count);
+    }
+
+    [Fact]
+    public void A_stopped_gate_dismisses_pending_and_new_connections()
+    {
+        var pending = Enter(Stranger);
+        _gate.Stop();
+        Assert.Equal(Dismissal.Stop, pending.Dismissal);
+        Assert.Equal(Dismissal.Stop, Enter(Stranger).Dismissal);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void The_search_for_the_next_connection_examines_only_a_few_addresses_of_a_long_queue(bool isAlone)
+    {
+        var queue = new ConnectionsWaitingForAdmission();
+        for (var address = 0ul; address < 1000; address++)
+            queue.Add(new Caller(address, _running), isAlone);
+        var examined = 0;
+        queue.AdvanceToNext(newestFirst: true, mayBegin: _ =>
+        {
+            examined++;
+            return false;
+        });
+        Assert.InRange(examined, 1, 16);
+    }
+
     private void Survive((int Kind, int Number)[] events)
     {
         List<Caller> callers = [Enter(Stranger)];

@@ -94,6 +94,14 @@ public class RequestTimeoutTests
         Assert.Equal("kept"u8, requests.RecordOf(requests.Oldest));
     }
 
+    [Fact]
+    public void The_timeout_of_an_unsent_write_also_fails_a_write_that_is_still_in_the_host_queue()
+    {
+        var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.Create, "/first").Advance(30);
+        client.Call(2, OpCode.Create, "/behind", secondsAgo: 1);
+        Assert.Equal(["done 1: Create NotExecuted OperationTimeout", "done 2: Create NotExecuted OperationTimeout"], Done(client));
+    }
+
     private static string[] Done(ScriptedClient client) =>
         [.. client.TakeEffects().Where(static line => line.StartsWith("done", StringComparison.Ordinal))];
 

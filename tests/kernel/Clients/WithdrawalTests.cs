@@ -36,6 +36,15 @@ public class WithdrawalTests
         Assert.Equal(["done 2", "done 1"], client.TakeEffects().Select(static line => line.Split(':')[0]));
     }
 
+    [Fact]
+    public void Withdrawing_unsent_requests_fails_only_the_listed_ones()
+    {
+        var client = new ScriptedClient().Attached();
+        client.Closed().Ask(1, OpCode.Create).Ask(2, OpCode.Create).Ask(3, OpCode.Create).TakeEffects();
+        client.Step(new() { Now = client.Now, Kind = ClientInputKind.WithdrawUnsent, Tickets = [2] });
+        Assert.Equal(["done 2: Create NotExecuted ConnectionLoss"], client.TakeEffects());
+    }
+
     private static void Withdraw(ScriptedClient client, ulong ticket) =>
         client.Step(new() { Now = client.Now, Kind = ClientInputKind.Cancel, Subject = ticket });
 }

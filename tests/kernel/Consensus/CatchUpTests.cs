@@ -200,6 +200,19 @@ public class CatchUpTests
         Assert.False(world[3].Install(older));
     }
 
+    [Fact]
+    public void Catch_up_from_the_journal_begins_with_a_probe_unless_the_follower_was_replicating()
+    {
+        var progress = new Progress(new(), Small);
+        progress.BecomeProbe(new(10));
+        progress.BecomeReplicate();
+        progress.BecomeJournal();
+        Assert.Null(progress.Probed);
+        progress.BecomeProbe(new(5));
+        progress.BecomeJournal();
+        Assert.Equal(new LogIndex(4), progress.Probed);
+    }
+
     /// <summary>Creates a world in which member 3 is 400 entries behind and has just reconnected.</summary>
     private static RaftWorld Behind(out RaftMember leader, ulong journalFrom = 1)
     {

@@ -422,6 +422,24 @@ public class CorruptLogTests
         Assert.False(leader.Raft.HasResponded(member with { DiskId = member.DiskId + 100 }, round));
     }
 
+    [Fact]
+    public void A_follower_reports_a_new_entry_with_a_wrong_chained_checksum_and_does_not_store_it()
+    {
+        var world = new RaftWorld(3);
+        var leader = world.Elect(1);
+        var follower = world[2];
+        var last = follower.Raft.Log.Last;
+        Assert.True(leader.Propose("entry"));
+        Assert.True(PeerCodec.TryRead(world.Frames.First(flight => flight.To == follower.Id).Frame, out var append));
+        var body = append.Body.ToArray();
+        body[^1] ^= 1;
+        world.Frames.Clear();
+        follower.Receive(leader.Id, RaftWorld.Frame(PeerKind.Append, leader.Id, leader.Raft.Term, body));
+        Assert.Equal(last, follower.Raft.Log.Last);
+        Assert.True(PeerCodec.TryRead(Assert.Single(world.Frames).Frame, out var response));
+        Assert.True(AppendResponse.Read(response.Body).Flags.HasFlag(ResponseFlags.Contradicts));
+    }
+
     /// <summary>
     /// Creates a three-member cluster and commits three proposals. Then simulates corruption by truncating the given member's journal to
     /// <paramref name="keep"/> entries. Also returns the last log position before the truncation.

@@ -252,6 +252,16 @@ public sealed class CallerTests
         Assert.Equal("b", Called());
     }
 
+    [Fact]
+    public void A_call_to_an_ejected_instance_is_a_trial_only_after_the_ejection_time()
+    {
+        List("a");
+        Call('a', CallOutcome.Unreachable);
+        Assert.False(Begin('a').IsTrial);
+        Wait(Settings.EjectionTime);
+        Assert.True(Begin('a').IsTrial);
+    }
+
     private static Listing<char> Instance(char name) => new($"{name}", new(1), [$"{name}"], ServiceStatus.Ready, 1, null, name);
 
     private static char NameOf(Callee<char> callee) => callee.Listing.Value;

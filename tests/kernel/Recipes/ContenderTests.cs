@@ -416,6 +416,15 @@ public sealed class ContenderTests
             "Ended Rejected NoAuth; Delete /q/~lock-0000000003", scripted.Answer(OpCode.GetChildren, ErrorCode.NoAuth).TakeOutput());
     }
 
+    [Fact]
+    public void A_contender_whose_wait_ends_while_it_lists_the_queue_again_still_acquires_a_free_lock()
+    {
+        var scripted = new ScriptedContender(waitUntil: ScriptedContender.At(101), tryUntil: ScriptedContender.At(105));
+        scripted.Created("~lock-0000000003").Read(0x77).Listed("other-lock-0000000002", "~lock-0000000003").Read(0x66, owner: 5);
+        scripted.Event("other-lock-0000000002").TakeOutput();
+        Assert.Equal("Won 0x77", scripted.Advance(1).Listed("~lock-0000000003").TakeOutput());
+    }
+
     private static ScriptedContender ToldOfTheEnd(ScriptedContender scripted)
     {
         scripted.TakeOutput();

@@ -138,6 +138,42 @@ public class LinkQualityTests
         Assert.Equal(LinkProbe.Unknown, quality.Smoothed);
     }
 
+    [Theory]
+    [InlineData(20, 60), InlineData(90, 90)]
+    public void The_round_trip_time_of_a_link_is_the_higher_of_both_members_measurements(int peers, int expected)
+    {
+        var link = new Link();
+        link.Run(1, Congested, new() { RoundTrip = TimeSpan.FromMilliseconds(peers) });
+        Assert.Equal(TimeSpan.FromMilliseconds(expected), link.Quality.RoundTrip);
+    }
+
+    [Fact]
+    public void A_link_stops_being_quick_when_its_latest_round_trips_are_slow()
+    {
+        var link = Link.Healthy();
+        Assert.True(link.Quality.IsQuick);
+        link.Run(1, Congested);
+        Assert.False(link.Quality.IsQuick);
+    }
+
+    /// <summary>An observer's links are not probed, so a demoted voter would report its last measurement forever.</summary>
+    [Theory]
+    [InlineData(3, 1), InlineData(4, 0)]
+    public void A_voter_reports_a_degraded_link_but_an_observer_does_not(int id, int reported)
+    {
+        var member = new RaftWorld(3, observers: 1)[id];
+        var peer = new ServerId(1);
+        member.Raft.Linked(peer, up: true, member.Now);
+        var body = new byte[LinkProbe.Bytes];
+        for (var time = 0; time < 5000; time += 500)
+        {
+            new LinkProbe { SentAt = At(time), Echo = At(time - 1), Condition = LinkCondition.Degraded }.Write(body);
+            Assert.True(PeerCodec.TryRead(RaftWorld.Frame(PeerKind.LinkProbe, peer, member.Raft.Term, body), out var probe));
+            member.Raft.ProbeReceived(peer, probe, new(At(time), member.Now.Wall));
+        }
+        Assert.Equal(reported, member.Raft.FindDegradedLinks().Count);
+    }
+
     private static Instant At(int milliseconds) => new(TimeSpan.TicksPerHour + milliseconds * TimeSpan.TicksPerMillisecond);
 
     private sealed class Link

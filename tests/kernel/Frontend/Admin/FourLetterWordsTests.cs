@@ -324,6 +324,16 @@ public class FourLetterWordsTests
         Assert.Equal("ro", Answer("isro"));
     }
 
+    [Theory]
+    [InlineData("ruok", "imok")]
+    [InlineData("dump", "dump is not executed because clients of this server must authenticate.\n")]
+    public void A_caller_without_a_required_login_gets_health_checks_but_no_listings(string word, string answer)
+    {
+        var arena = new Arena();
+        Assert.True(new FourLetterWords(_settings, _limits).TryAnswer(Encoding.ASCII.GetBytes(word), _view, new(arena), maySee: null));
+        Assert.Equal(answer, Encoding.UTF8.GetString(arena.Written));
+    }
+
     private string Answer(string word) => Answer(Encoding.ASCII.GetBytes(word));
 
     private string Answer(ReadOnlySpan<byte> word)

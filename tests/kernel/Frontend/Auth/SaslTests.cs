@@ -112,6 +112,17 @@ public class SaslTests
         Assert.False(client.HasReceived);
     }
 
+    [Fact]
+    public void A_SASL_step_keeps_the_session_alive()
+    {
+        var world = new FrontWorld();
+        var client = world.Client();
+        world.Leads = false;
+        Assert.False(world.Front.TouchReports.HasHeard);
+        world.Sasl(client, 1, "challenge", "");
+        Assert.True(world.Front.TouchReports.HasHeard);
+    }
+
     private static (ErrorCode Error, string Body) Outcome(TestClient client)
     {
         var reply = client.Take();
