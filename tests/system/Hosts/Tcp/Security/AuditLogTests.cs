@@ -27,11 +27,11 @@ public sealed class AuditLogTests : IDisposable
         await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
         {
             await client.CreateAsync(
-                "/secret", acl: [new(Permissions.All, "digest", "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=")], cancellationToken: Cancel);
+                "/secret", acl: [new(Permissions.All, "digest", "bob:1Yu1ryCXOIF7lyFzbmQ5J+MJOZc=")], cancellationToken: Cancel);
             await Assert.ThrowsAsync<NoAuthException>(async () => await client.GetDataAsync("/secret", Cancel));
             await Assert.ThrowsAsync<NoAuthException>(
                 async () => await client.SetDataAsync("/secret", "x"u8.ToArray(), cancellationToken: Cancel));
-            await client.AddAuthAsync("digest", "bob:pw"u8.ToArray(), Cancel);
+            await client.AddAuthAsync("digest", "bob:hunter2"u8.ToArray(), Cancel);
             await client.SetDataAsync("/secret", "x"u8.ToArray(), cancellationToken: Cancel);
             await client.GetDataAsync("/secret", Cancel);
             await Assert.ThrowsAnyAsync<QuorateException>(async () =>
@@ -49,7 +49,7 @@ public sealed class AuditLogTests : IDisposable
                 "user=digest:bob operation=closeSession znode=- result=success",
             ],
             Audited);
-        Assert.DoesNotContain(_log.All, static line => line.Contains("pw", StringComparison.Ordinal));
+        Assert.DoesNotContain(_log.All, static line => line.Contains("hunter2", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class AuditLogTests : IDisposable
     [InlineData("bob", "bob", false), InlineData("x,super", "x%2Csuper", false), InlineData("super", "super", true)]
     public async Task A_wrong_SASL_password_is_audited_with_the_user_marked_as_unverified(string user, string shown, bool isServed)
     {
-        var jaas = _folder.Write("jaas", """Server { Digest required user_bob="pw" user_super="secret"; };""");
+        var jaas = _folder.Write("jaas", """Server { Digest required user_bob="hunter2" user_super="secret"; };""");
         await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
         {
             AuditsRequests = true,
@@ -206,7 +206,7 @@ public sealed class AuditLogTests : IDisposable
     {
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
-        await Authenticate(client, "digest", "bob:pw");
+        await Authenticate(client, "digest", "bob:hunter2");
         for (var i = 0; i < 30; i++)
         {
             await Authenticate(client, "digest", $"user{i}:x");
@@ -220,9 +220,9 @@ public sealed class AuditLogTests : IDisposable
     public async Task A_long_list_of_verified_users_is_truncated_but_keeps_the_super_user()
     {
         string[] users = [.. Enumerable.Range(0, 100).Select(static i => $"user-with-the-number-{i}")];
-        await using var server = await Start(users.Select(static user => $"{user}:{Hash($"{user}:pw")}"));
+        await using var server = await Start(users.Select(static user => $"{user}:{Hash($"{user}:hunter2")}"));
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
-        foreach (var credential in users.Select(static user => $"{user}:pw").Prepend("super:secret"))
+        foreach (var credential in users.Select(static user => $"{user}:hunter2").Prepend("super:secret"))
             await Authenticate(client, "digest", credential);
         await server.Stop(Cancel);
         Assert.Matches("^user=super,….{0,600}-99 operation=auth", Audited.Last(static line => line.Contains("=auth")));
@@ -248,9 +248,9 @@ public sealed class AuditLogTests : IDisposable
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         await Authenticate(client, "digest", new string('\u0001', 15_000) + ":x");
-        await Authenticate(client, "digest", "bob:pw");
+        await Authenticate(client, "digest", "bob:hunter2");
         for (var i = 0; i < 20; i++)
-            await Authenticate(client, i % 2 == 0 ? "ip" : "digest", "bob:pw");
+            await Authenticate(client, i % 2 == 0 ? "ip" : "digest", "bob:hunter2");
         await client.Delete("/" + new string('\u0001', 100_000), Cancel);
         var multi = new JuteBytes();
         for (var i = 0; i < 1000; i++)
@@ -347,13 +347,13 @@ public sealed class AuditLogTests : IDisposable
         client.Call(100, new JuteBytes().Int(0).Text(scheme).Text(credential), Cancel, xid: -4);
 
     /// <summary>
-    /// Starts a server with auditing enabled. It accepts the digest logins bob:pw and super:secret, plus the given <c>user:hash</c>
+    /// Starts a server with auditing enabled. It accepts the digest logins bob:hunter2 and super:secret, plus the given <c>user:hash</c>
     /// entries.
     /// </summary>
     private Task<RunningServer> Start(params IEnumerable<string> more) => RunningServer.Start(_folder["data"], Cancel, given => given with
     {
         AuditsRequests = true,
-        DigestFile = _folder.Write("users", string.Join('\n', more.Prepend("bob:ikIaKsbtGweaHnb/jKn7OHqbunM="))),
+        DigestFile = _folder.Write("users", string.Join('\n', more.Prepend("bob:1Yu1ryCXOIF7lyFzbmQ5J+MJOZc="))),
         Settings = given.Settings with { SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" },
     }, _log);
 }

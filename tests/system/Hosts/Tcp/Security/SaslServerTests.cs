@@ -26,8 +26,8 @@ public sealed class SaslServerTests : IDisposable
         await using var server = await Start();
         using var bob = await RawClient.Connect(server.Port, 40_000, Cancel);
         using var al = await RawClient.Connect(server.Port, 40_000, Cancel);
-        await LogIn(bob, "bob", "pw");
-        await LogIn(al, "al", "pw2");
+        await LogIn(bob, "bob", "hunter2");
+        await LogIn(al, "al", "hunter22");
         Assert.Equal(0, (await bob.Call(Create, Znode("/bob", "sasl", "bob"), Cancel)).Error);
         Assert.Equal(0, (await bob.Call(Create, Znode("/own", "auth", ""), Cancel)).Error);
         foreach (var path in (string[])["/bob", "/own"])
@@ -40,7 +40,7 @@ public sealed class SaslServerTests : IDisposable
 
     [Theory]
     [InlineData("bob", "wrong")]
-    [InlineData("eve", "pw")]
+    [InlineData("eve", "hunter2")]
     public async Task A_failed_login_closes_the_connection_and_is_logged_without_the_password(string user, string password)
     {
         await using var server = await Start();
@@ -49,8 +49,8 @@ public sealed class SaslServerTests : IDisposable
         Assert.Equal(((int)ErrorCode.AuthFailed, 0L, "FFFFFFFF"), (reply.Error, reply.Zxid, Convert.ToHexString(reply.Frame[20..])));
         await Assert.ThrowsAsync<IOException>(async () => await client.Exists("/", Cancel));
         await _log.Has($": SASL failed: the user {user} does not exist or the password is incorrect.", Cancel);
-        Assert.DoesNotContain(
-            _log.All, static line => line.Contains("pw", StringComparison.Ordinal) || line.Contains("wrong", StringComparison.Ordinal));
+        Assert.DoesNotContain(_log.All, static line => line.Contains("hunter2", StringComparison.Ordinal));
+        Assert.DoesNotContain(_log.All, static line => line.Contains("wrong", StringComparison.Ordinal));
     }
 
     /// <summary>
@@ -64,7 +64,7 @@ public sealed class SaslServerTests : IDisposable
             await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         var challenge = await client.Call(Sasl, new JuteBytes().Buffer([]), Cancel);
-        await client.Post(Sasl, new JuteBytes().Buffer(DigestMd5Client.Respond(challenge.Data, "bob", "pw")), Cancel);
+        await client.Post(Sasl, new JuteBytes().Buffer(DigestMd5Client.Respond(challenge.Data, "bob", "hunter2")), Cancel);
         await client.Post(Exists, new JuteBytes().Text("/").Bool(false), Cancel);
         Assert.StartsWith("rspauth=", Encoding.ASCII.GetString((await client.Reply(Cancel)).Data), StringComparison.Ordinal);
         Assert.Equal(0, (await client.Reply(Cancel)).Error);
@@ -97,7 +97,7 @@ public sealed class SaslServerTests : IDisposable
         await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ =>
         {
             using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
-            await LogIn(client, "bob", "pw");
+            await LogIn(client, "bob", "hunter2");
         }));
     }
 
@@ -110,10 +110,10 @@ public sealed class SaslServerTests : IDisposable
             using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
             var challenge = await client.Call(Sasl, new JuteBytes().Buffer([]), Cancel);
             if (i % 2 == 0)
-                await client.Post(Sasl, new JuteBytes().Buffer(DigestMd5Client.Respond(challenge.Data, "bob", "pw")), Cancel);
+                await client.Post(Sasl, new JuteBytes().Buffer(DigestMd5Client.Respond(challenge.Data, "bob", "hunter2")), Cancel);
         }
         using var last = await RawClient.Connect(server.Port, 40_000, Cancel);
-        await LogIn(last, "bob", "pw");
+        await LogIn(last, "bob", "hunter2");
     }
 
     [Fact]
@@ -138,7 +138,7 @@ public sealed class SaslServerTests : IDisposable
         var closed = new ZooConfig().AddOption("quorate.closed", "true").AddOption("java.security.auth.login.config", "jaas").Build();
         await using var server = await Start(options => options with { Settings = closed.Settings });
         using var bob = await RawClient.Connect(server.Port, 40_000, Cancel);
-        await LogIn(bob, "bob", "pw");
+        await LogIn(bob, "bob", "hunter2");
         Assert.Equal(0, (await bob.Exists("/", Cancel)).Error);
     }
 
@@ -162,7 +162,7 @@ public sealed class SaslServerTests : IDisposable
 
     private Task<RunningServer> Start(Func<ServerOptions, ServerOptions>? change = null)
     {
-        var sasl = new SaslOptions { JaasFile = _folder.Write("jaas", Users("user_bob=\"pw\" user_al=\"pw2\"")) };
+        var sasl = new SaslOptions { JaasFile = _folder.Write("jaas", Users("user_bob=\"hunter2\" user_al=\"hunter22\"")) };
         return RunningServer.Start(_folder["data"], Cancel, options =>
         {
             options = options with { Sasl = sasl, Settings = options.Settings with { SaslEnabled = true } };
