@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Quorate.Hosts.Http;
 
 /// <summary>
-/// Runs the admin and metrics HTTP ports. They open before the server starts and close after it has stopped, so that they can report its
-/// status during startup and shutdown too.
+/// Runs the admin and metrics HTTP ports. Except in a takeover, configured ports open before the server starts. They close after it has
+/// stopped, so that they can report its status during startup and shutdown too.
 /// </summary>
 internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILogger<HttpPorts> log) : IHostedLifecycleService, IDisposable
 {

@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Drawing;
 /// Serializes a recorded run as JSON for the diagram page's script. Each machine has a lane, identified by its node number.
 /// </summary>
 /// <remarks>
-/// The JSON consists of arrays of numbers. Strings are stored as indexes into a string table, since most of them repeat. Times are in
+/// Most of the JSON is arrays of numbers, in which strings are indexes into a string table, since most of them repeat. Times are in
 /// microseconds.
 /// </remarks>
 internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command, LockTakeover? takeover)

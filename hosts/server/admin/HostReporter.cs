@@ -101,7 +101,7 @@ internal sealed class HostReporter(
     /// Starts checking the disks periodically, until the kernel stops. On a cluster member, also sends the kernel a health report now and
     /// whenever the report changes.
     /// </summary>
-    /// <remarks>A standalone server sends no reports. It checks its disks only to update the storage alarm.</remarks>
+    /// <remarks>A standalone server sends no reports. Its checks update the storage alarm and restore the control socket.</remarks>
     public void Start(Task kernelEnded)
     {
         if (links is not null)

@@ -69,8 +69,8 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
             return true;   // The client has stopped sending, so its TLS handshake can never finish.
         Span<byte> buffer = stackalloc byte[FirstBytes.Max];
         var unread = SocketPeek.Unread(socket, buffer);
-        // A client that has closed its side counts as gone if it only asked for a session. Input that fills the buffer cannot be judged
-        // here, and is left to the scheduler.
+        // The client has closed its side. If it sent only a session request, there is nothing to serve. If its input fills the buffer,
+        // another request may follow, so the connection is kept, and ClientScheduler decides later.
         return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);
     }
 

@@ -223,7 +223,7 @@ internal sealed class Blobs
         {
             if (_classes[sizeClass].Free == 0)
                 continue;
-            // Compaction may allocate a new chunk for just one moved blob, so this many free blocks do not count as waste.
+            // Compaction may allocate a new chunk for just one moved blob, so the rest of such a chunk does not count as waste.
             var unavoidable = NewChunkBlocks(sizeClass) - 1;
             var waste = (long)(_classes[sizeClass].Free - unavoidable) * BlockBytes(sizeClass);
             if (waste > most)

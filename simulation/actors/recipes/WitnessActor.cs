@@ -28,7 +28,7 @@ internal enum WitnessKind
 /// A simulated witness: a process that closes a client's session once the production <c>ProofOfDeath</c> logic shows that the client has
 /// exited. It runs on the client's machine, so network, clock and power faults hit both.
 /// </summary>
-/// <remarks>To test pid reuse, every other client process gets the pid of its predecessor. Session files survive a power loss.</remarks>
+/// <remarks>To test pid reuse, every second client process gets the pid of its predecessor. Session files survive a power loss.</remarks>
 /// <param name="plan">The plan of the client.</param>
 /// <param name="ports">The ports of the witness.</param>
 /// <param name="owner">The computer of the client.</param>

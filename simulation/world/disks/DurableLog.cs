@@ -97,8 +97,7 @@ internal sealed class DurableLog
     public bool IsProven(ulong segment, int sector)
     {
         if (sector * SimFile.SectorBytes < SegmentHeader.RecordsAt)
-            // The loss of a segment's preamble is always detected, because the tail mark names each segment before records are written to
-            // it.
+            // A lost preamble cannot hide lost records, because the tail mark names each segment before records are written to it.
             return true;
         var entries = EntriesIn(segment, sector);
         return entries.Any() && entries.All(entry => entry.Index <= _proven);

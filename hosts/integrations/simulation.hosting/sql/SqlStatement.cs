@@ -130,8 +130,8 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
     [GeneratedRegex("""--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*"|\[[^\]]*\]""", RegexOptions.Singleline)]
     private static partial Regex CommentOrQuoted();
 
-    // Also search inside each statement, because one that begins with WITH can still write. Match INTO rather than REPLACE, because
-    // replace() is also a string function.
+    // A statement may write unless it begins with SELECT, WITH or VALUES. A WITH statement can write too, so INTO, UPDATE and DELETE match
+    // anywhere. INTO stands for INSERT and REPLACE, because replace() is also a string function.
     [GeneratedRegex(
         @"(^|;)\s*(?!(SELECT|WITH|VALUES)\b)\w|(?<![\w@$:])(INTO|UPDATE|DELETE)\b",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

@@ -137,10 +137,9 @@ internal sealed partial class LinkQuality
     /// Returns the round-trip time on this member's clock, or null if the probe echoes no new timestamp or is the first on its connection.
     /// </summary>
     /// <remarks>
-    /// The time for which the peer held the timestamp before echoing it must be subtracted. That hold time is much longer than a round
-    /// trip, so even a small difference in clock rates would look like a slow link. It is therefore converted to this member's clock, using
-    /// the interval between the peer's last two probes, which both members have timed. As a result, the measured return trip is a weighted
-    /// mean of those two probes' delays.
+    /// The round trip is the time since this member sent a timestamp, minus the time that the peer held it. The peer measures that hold
+    /// time on its own clock. It is much longer than a round trip, so even a small difference in clock rates would look like a slow link.
+    /// It is therefore converted to this member's clock, using the interval between the peer's last two probes, which both have timed.
     /// </remarks>
     private TimeSpan? MeasureRoundTrip(in LinkProbe probe, Instant now)
     {

@@ -20,8 +20,8 @@ internal sealed partial class ReadsWaitingForMemory(Limits limits, ClientBudget 
     public bool IsEmpty => _usual.Count == 0 && _long.Count == 0;
 
     /// <summary>
-    /// Whether another batch must run to retry the waiting reads. If the sockets accept this batch's replies immediately, their memory is
-    /// freed without any change in the host's buffers, so no report from the host would trigger a retry.
+    /// Whether another batch must run to retry the waiting reads. A retry normally follows the host's report that its send buffers have
+    /// changed. But replies that a socket accepts immediately never enter those buffers, so their memory is freed without a report.
     /// </summary>
     public bool NeedsBatch => !IsEmpty && (_resumedBytes > 0 || budget.UnreadBytes != _unreadAtBegin);
 

@@ -44,7 +44,7 @@ internal sealed partial class ContainerCleaner(Settings settings, Limits limits,
     private Instant _minuteEnds, _roundBegan;
 
     /// <summary>
-    /// When <see cref="TryTake"/> should next be called. It is already due while candidates remain and no limit is reached.
+    /// When <see cref="TryTake"/> should next be called. It is already due while candidates are queued for a visit and no limit is reached.
     /// </summary>
     public Instant NextDeadline
     {

@@ -131,7 +131,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         kill -INT -- -$!; wait $!; echo $?
         """));
 
-    /// <summary>The program is a script that waits for its child, so Ctrl-C has to reach both.</summary>
+    /// <summary><c>quorate register</c> runs a shell that waits for the job, so Ctrl-C must reach both processes.</summary>
     [Fact(Timeout = 300_000)]
     public async Task Register_in_a_terminal_forwards_input_and_Ctrl_Z_and_delays_Ctrl_C_until_after_deregistration()
     {

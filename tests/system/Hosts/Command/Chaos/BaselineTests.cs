@@ -172,8 +172,8 @@ public sealed class BaselineTests
         baseline.Expect(instances).Least.Select(static least => least.Key.Describe(least.Value));
 
     /// <summary>
-    /// Builds a fault-free run with the given ephemerals before and after the handover. All events of the given timeline fall before the
-    /// handover.
+    /// Builds a fault-free run with the given ephemerals before and after the handover, in which <c>quorate chaos</c> kills the holder
+    /// and another instance takes over. All events of the given timeline fall before the handover.
     /// </summary>
     private static CleanRun Record(Timeline run, Ephemeral[] atFirst, Ephemeral[] afterHandover, params (int, PathWatch)[] watches) => new(
         run.Events,
