@@ -34,7 +34,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     [Theory]
     [InlineData("quorate.maxZnodes", 16), InlineData("quorate.maxSessions", 1)]
-    public async Task Status_fails_when_a_limit_is_reached_unless_the_changing_option_names_it(string key, int limit)
+    public async Task Status_fails_on_a_reached_limit_unless_told_that_it_is_being_changed(string key, int limit)
     {
         foreach (var machine in Three)
             machine.Settings[key] = $"{limit}";
@@ -73,7 +73,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Theory]
     [InlineData("client.portUnification", "true"), InlineData("quorate.linearizableReads", "true"), InlineData("tickTime", "1000")]
     [InlineData("extendedTypesEnabled", "false")]
-    public async Task Status_fails_on_differing_client_settings_unless_the_changing_option_names_them(string key, string value)
+    public async Task Status_fails_if_members_differ_in_a_setting_unless_told_that_it_is_being_changed(string key, string value)
     {
         foreach (var machine in Three)
         {

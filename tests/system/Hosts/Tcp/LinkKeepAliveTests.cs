@@ -32,7 +32,7 @@ public sealed class LinkKeepAliveTests
     });
 
     [Fact]
-    public void A_ping_is_sent_exactly_after_every_10_seconds_without_a_send_even_while_not_reading() => Histories.Sample(static history =>
+    public void A_link_pings_after_each_10_seconds_of_sending_nothing_even_if_its_reads_are_paused() => Histories.Sample(static history =>
     {
         foreach (var (index, action) in ActionsFor(history).TakeWhile(static action => action != KeepAliveAction.Close).Index())
         {

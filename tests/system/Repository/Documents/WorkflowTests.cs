@@ -16,7 +16,7 @@ public sealed partial class WorkflowTests
     }
 
     [Fact]
-    public void Workflows_run_only_dotnet_repository_scripts_or_gh_release_create() => Assert.All(
+    public void Each_workflow_step_runs_dotnet_or_a_repository_script_or_gh_release_create() => Assert.All(
         Workflows.SelectMany(static file => Command().Matches(File.ReadAllText(file))),
         static command => Assert.True(File.Exists(Path.Combine(DotnetCommand.Root, command.Groups[1].Value)), command.Value));
 

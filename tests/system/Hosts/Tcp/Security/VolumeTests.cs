@@ -331,7 +331,7 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData("-o 1234 -m 700", "data", 0), InlineData("-o 1234 -g 4 -m 750", "data/new", 4321)]
     [InlineData("-g 2000 -m 2770", "data/new", 0), InlineData("-o 4321 -g 2000 -m 2770", "data", 4321)]
-    public async Task The_fix_suggested_to_root_keeps_a_secret_readable_by_the_servers_user(string owners, string data, int owner)
+    public async Task The_server_can_still_read_zoo_cfg_after_root_runs_the_suggested_chmod(string owners, string data, int owner)
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["ssl.keyStore.password=secret", $"dataDir={_folder[data]}", "clientPort=2181"]);
         await Shell($"chmod 755 .; install -d {owners} data; chown {owner} zoo.cfg; chmod 604 zoo.cfg");
