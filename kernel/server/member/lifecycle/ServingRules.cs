@@ -13,7 +13,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 {
     private readonly Raft _raft = context.Raft;
     private readonly bool _hasObserverLine = context.Settings.Ensemble.Exists(line => line.Id == context.Settings.Id && line.IsObserver);
-    private bool _isLaxerThanLeader;
+    private bool _hasJoinedWithLaxerRules;
 
     /// <summary>
     /// Whether this member is a follower that has applied the current leader's no-op entry, and therefore every write acknowledged in
@@ -29,7 +29,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     /// because ZooKeeper's tools wait for a server to serve before adding it. In other cases, an operator who only edited the
     /// <c>server.N</c> lines, as in ZooKeeper, would see it serving and wrongly assume that it votes.
     /// </summary>
-    private bool MayServeAsJoiner => (_hasObserverLine || context.Settings.ReconfigEnabled) && !_isLaxerThanLeader;
+    private bool MayServeAsJoiner => _hasObserverLine || context.Settings.ReconfigEnabled;
 
     /// <summary>Starts serving clients once this leader has applied its no-op entry.</summary>
     public void BeginAsLeader()
@@ -66,15 +66,24 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     /// Stops a server that is waiting to join from serving clients if its authentication or ACL settings are more permissive than the
     /// leader's. Each CreateSession or Attach entry carries the leader's settings, so this check runs before any client is served.
     /// </summary>
+    /// <remarks>
+    /// The server stays excluded after it is added, because with TLS <c>quorate members add</c> can check its settings only then. Other
+    /// members are not excluded, because their settings differ from the leader's during a rolling restart.
+    /// </remarks>
     public void CompareAccessRules(in Command command, Effects effects)
     {
         if (command.Kind is not (CommandKind.CreateSession or CommandKind.Attach))
             return;
         var opensClosedCluster = (command.ReplicatedSettings & ReplicatedSettings.ClosedRoot) != 0 && !context.Settings.ClosedRoot;
         var skipsEnforcedAcls = (command.ReplicatedSettings & ReplicatedSettings.SkipAcl) == 0 && context.Settings.SkipAcl;
-        _isLaxerThanLeader = opensClosedCluster || skipsEnforcedAcls;
-        if (!_isLaxerThanLeader || lifecycle.Standing is not Standing.Joiner)
+        if (!opensClosedCluster && !skipsEnforcedAcls)
+        {
+            _hasJoinedWithLaxerRules = false;
             return;
+        }
+        if (_hasJoinedWithLaxerRules || !_raft.IsJoiner)
+            return;
+        _hasJoinedWithLaxerRules = true;
         context.Trace.Log(LogSeverity.Warning, 0,
             "This server would admit clients that the leader would not. Set quorate.closed and skipACL as on the members, and restart it.");
         UpdateStanding(effects);
@@ -82,7 +91,8 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 
     private void UpdateStanding(Effects effects)
     {
-        var standing = !lifecycle.IsInEnsemble || _raft.IsMember ? Standing.Member
+        var standing = _hasJoinedWithLaxerRules ? Standing.Excluded
+            : !lifecycle.IsInEnsemble || _raft.IsMember ? Standing.Member
             : _raft.IsJoiner && MayServeAsJoiner ? Standing.Joiner
             : Standing.Excluded;
         if (standing == lifecycle.Standing)

@@ -8,7 +8,7 @@ internal enum Standing : byte
     /// <summary>A server that waits to be added, and whose settings let it serve clients like an observer until then.</summary>
     Joiner,
     /// <summary>
-    /// A non-member that must not serve clients, for example because it was removed or its id is registered with another disk.
+    /// A server that must not serve clients, for example because it was removed or its id is registered with another disk.
     /// </summary>
     Excluded,
 }

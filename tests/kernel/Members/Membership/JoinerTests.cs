@@ -187,6 +187,36 @@ public sealed class JoinerTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(true, false, true), InlineData(false, false, false), InlineData(true, true, false)]
+    public void A_joiner_with_weaker_ACL_settings_serves_no_clients_even_after_it_is_added(bool isClosed, bool skipsAcls, bool serves)
+    {
+        var world = WorldWithJoiner(
+            voters: 3, [], new() { ClosedRoot = true }, members => members with { ClosedRoot = isClosed, SkipAcl = skipsAcls });
+        AddJoiner(world);
+        Assert.Equal(serves, OpensSession(world, 4));
+    }
+
+    [Fact]
+    public void An_added_server_keeps_serving_while_a_rolling_restart_opens_the_cluster()
+    {
+        var world = WorldWithJoiner(voters: 3, [], new() { ClosedRoot = true });
+        AddJoiner(world);
+        world.End(4, keeps: null);
+        world.Replace(new(world, world[4].Settings with { ClosedRoot = false }) { Disk = world[4].Disk });
+        world.Restart(4);
+        world.Run(LongEnough);
+        Assert.True(OpensSession(world, 4));
+    }
+
+    private static void AddJoiner(ServerWorld world)
+    {
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig(ReconfigHelpers.Line(4), leaving: null);
+        world.Run(LongEnough);
+        Assert.True(world[4].Server.Raft.IsMember);
+    }
+
     private static bool OpensSession(ServerWorld world, int id)
     {
         var client = new ServerClient("client", world[id], static _ => { }, null, isOperator: false);
