@@ -55,6 +55,27 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
+    public async Task A_leader_service_whose_cleanup_blocks_does_not_stall_StopApplication()
+    {
+        // With a manual clock, the client has no threads of its own, and runs all callbacks inline.
+        using var realTime = MemoryEnsemble.Start();
+        using var host = await Start(new MemoryTransport(realTime));
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var shutdownContinues = new ManualResetEventSlim();
+        var wasUnblocked = false;
+        call.Token.Register(() =>
+        {
+            wasUnblocked = shutdownContinues.Wait(TimeSpan.FromMinutes(2));
+            call.End.SetResult();
+        });
+        host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        shutdownContinues.Set();
+        await call.End.Task.WaitAsync(Cancel);
+        Assert.True(wasUnblocked);
+        await host.StopAsync(Cancel);
+    }
+
+    [Fact]
     public async Task A_service_that_releases_leadership_rejoins_the_election_at_most_once_a_second()
     {
         var network = new MemoryTransport(_ensemble);
