@@ -51,7 +51,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     {
         Need();
         Tools.NeedNetty();
-        await using var server = await SecureServer.Start(authority, Cancel);
+        await using var server = await SecureServer.Start(authority, Cancel, ("ssl.enabledProtocols", protocol));
         await ShellConversation.Run(
             "tls.conversation", Java(protocol, "org.apache.zookeeper.ZooKeeperMain", "-server", server.Endpoint), Cancel);
     }

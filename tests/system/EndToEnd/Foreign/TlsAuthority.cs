@@ -53,7 +53,10 @@ public sealed class TlsAuthority : IDisposable
         "-XX:TieredStopAtLevel=1",
         "-Dzookeeper.client.secure=true",
         "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
+        // By default, the 3.8 client has only the context and cipher suites of TLS 1.2, whatever its enabled protocols are.
+        $"-Dzookeeper.ssl.protocol={protocol}",
         $"-Dzookeeper.ssl.enabledProtocols={protocol}",
+        "-Dzookeeper.ssl.ciphersuites=TLS_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
         $"-Dzookeeper.ssl.keyStore.location={this["alice.p12"]}",
         $"-Dzookeeper.ssl.keyStore.password={Password}",
         $"-Dzookeeper.ssl.trustStore.location={this["authority.pem"]}",
