@@ -66,14 +66,14 @@ public sealed class PurityTests
     [Fact]
     public void Only_the_state_and_tree_audits_call_the_invariant_check_methods_in_production()
     {
-        string[] calls = [".CheckInvariants(", ".CheckBaseline(", ".CheckContent("];
+        string[] methods = ["CheckInvariants(", "CheckBaseline(", "CheckContent("];
         var callers =
             from path in MarkdownFile.Files("*.cs")
             let folders = Path.GetRelativePath(DotnetCommand.Root, path).Split(Path.DirectorySeparatorChar)
             where folders[0] is "kernel" or "hosts" && !folders.Contains("simulation.hosting")
             where !path.EndsWith(".Invariants.cs", StringComparison.Ordinal)
-            let text = File.ReadAllText(path)
-            where calls.Any(call => text.Contains(call, StringComparison.Ordinal))
+            let withoutDeclarations = File.ReadAllText(path).Replace("void Check", "", StringComparison.Ordinal)
+            where methods.Any(method => withoutDeclarations.Contains(method, StringComparison.Ordinal))
             select Path.GetFileName(path);
         Assert.Equal(["StateAudit.cs", "Tree.Audit.cs"], callers.Order(StringComparer.Ordinal));
     }
