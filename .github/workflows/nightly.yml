@@ -19,7 +19,7 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
-      - run: .ci/install --only afl++
+      - run: .ci/install --only afl++ rumur
         if: matrix.shard == 1
       - run: simulation/nightly ${{ matrix.shard }}/8
       - uses: actions/upload-artifact@v4
