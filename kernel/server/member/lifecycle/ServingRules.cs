@@ -44,6 +44,9 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     /// <summary>Starts or suspends serving clients, according to the current membership, leader and apply progress.</summary>
     public void Update(Effects effects)
     {
+        // A leader's access rules are the cluster's. If all members stayed excluded, no client could open the session that shows this.
+        if (_raft.Role == Role.Leader)
+            _hasJoinedWithLaxerRules = false;
         UpdateStanding(effects);
         if (lifecycle.IsTakingOver)
             return;

@@ -198,6 +198,16 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Fact]
+    public void A_cluster_that_moves_to_a_server_with_weaker_ACL_settings_keeps_serving()
+    {
+        var world = WorldWithJoiner(voters: 3, [], new() { StandaloneEnabled = false }, members => members with { SkipAcl = true });
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig(ReconfigHelpers.Line(4), leaving: "1,2,3");
+        world.Run(LongEnough);
+        Assert.True(OpensSession(world, 4));
+    }
+
+    [Fact]
     public void An_added_server_keeps_serving_while_a_rolling_restart_opens_the_cluster()
     {
         var world = WorldWithJoiner(voters: 3, [], new() { ClosedRoot = true });
