@@ -65,7 +65,9 @@ internal sealed partial class HostedLeader(
         {
             try
             {
-                var hasReturnedEarly = await election.LeadOnce(leadership => Lead(leadership, stoppingToken), HandoverPause, stoppingToken)
+                // A callback can resume the service inline. On the host's thread, a blocking cleanup would stall the whole shutdown.
+                var hasReturnedEarly = await election
+                    .LeadOnce(it => Lead(it, stoppingToken), static it => it.StopWorkInBackground(), HandoverPause, stoppingToken)
                     .ConfigureAwait(false);
                 if (hasReturnedEarly)
                     await BackOff(problem: null, stoppingToken).ConfigureAwait(false);

@@ -58,7 +58,9 @@ public sealed partial class LeaderElection : IAsyncDisposable
             LeaderBackoff? backoff = null;
             while (true)
             {
-                var hasReturnedEarly = await LeadOnce(lead, LeaderBackoff.FirstPause, cancellationToken).ConfigureAwait(IsSimulated);
+                // The work's callbacks finish inside the caller's Cancel, so the caller can safely dispose the election right after it.
+                var hasReturnedEarly = await LeadOnce(lead, static it => it.StopWork(), LeaderBackoff.FirstPause, cancellationToken)
+                    .ConfigureAwait(IsSimulated);
                 if (hasReturnedEarly)
                 {
                     backoff = LeaderBackoff.After(backoff, _queue.Sessions.Time);
@@ -99,12 +101,13 @@ public sealed partial class LeaderElection : IAsyncDisposable
     /// Acquires leadership, runs the work, and releases leadership. Returns whether the work returned early, that is, without being
     /// cancelled and without releasing the lease itself. If the work released the lease itself, first waits for the handover pause.
     /// </summary>
-    internal async Task<bool> LeadOnce(Func<Leadership, ValueTask> lead, TimeSpan handoverPause, CancellationToken stopping)
+    internal async Task<bool> LeadOnce(
+        Func<Leadership, ValueTask> lead, Action<Leadership> stopWork, TimeSpan handoverPause, CancellationToken stopping)
     {
         var leadership = await AcquireLeadershipAsync(stopping).ConfigureAwait(IsSimulated);
         await using var releasing = leadership.ConfigureAwait(IsSimulated);
         leadership.HoldForWork();
-        var stop = stopping.UnsafeRegister(static leadership => ((Leadership)leadership!).StopWork(), leadership);
+        var stop = stopping.UnsafeRegister(_ => stopWork(leadership), null);
         try
         {
             leadership.CancellationToken.ThrowIfCancellationRequested();

@@ -76,6 +76,23 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
+    public async Task Cancelling_RunAsync_runs_the_leaders_callbacks_on_the_cancelling_thread()
+    {
+        using var realTime = MemoryEnsemble.Start();
+        await using var connection = new QuorateConnection(realTime.ConnectionString);
+        await using var election = connection.Election("/plain");
+        using var stopping = new CancellationTokenSource();
+        var running = election.RunAsync(new Job(_calls).LeadAsync, stopping.Token).AsTask();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        Thread? callbackThread = null;
+        call.Token.Register(() => callbackThread = Thread.CurrentThread);
+        stopping.Cancel();
+        Assert.Same(Thread.CurrentThread, callbackThread);
+        call.End.SetResult();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
+
+    [Fact]
     public async Task A_service_that_releases_leadership_rejoins_the_election_at_most_once_a_second()
     {
         var network = new MemoryTransport(_ensemble);
