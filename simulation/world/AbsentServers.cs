@@ -65,7 +65,11 @@ internal sealed class AbsentServers(World world)
     private bool IsPresent(Member voter)
     {
         var server = world.Members[world.NodeOf(voter.Id)];
-        var hasOtherDisk = server is { IsUp: true, IsReading: false } && !voter.Matches(server.Server!.Identity.DiskId);
-        return !Contains(server) && !hasOtherDisk;
+        if (Contains(server))
+            return false;
+        if (server is not { IsUp: true, IsReading: false })
+            return true;
+        // A voter that was added while it was down has no disk id, and cannot vote until a leader has recorded one.
+        return voter.DiskId != 0 && voter.Matches(server.Server!.Identity.DiskId);
     }
 }

@@ -73,6 +73,24 @@ public sealed class AvailabilityTests
     }
 
     [Fact]
+    public void The_simulator_restarts_an_absent_server_if_the_majority_would_need_a_voter_without_a_disk_id()
+    {
+        var outcome = Outcome.Of(ScenarioText.Parse("""
+            spares 1
+            settings reconfig=yes
+            client 1 workload=operator
+            warm-up 2s
+            storm 6s
+            calm 30s absent=3
+            at 0s crash 4 for 8s
+            at 2s reconfig 4 add
+            at 7s crash 1,2,3 for 1s
+            """));
+        Assert.Null(outcome.Violation);
+        Assert.Contains(outcome.Log, static line => line.Text.Contains("voter 4, which is not connected", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_liveness_failure_names_the_orphaned_lock_and_its_diagram_shows_when_the_wait_began()
     {
         var scenario = ScenarioText.Parse(OrphanedLock);
