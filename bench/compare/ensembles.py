@@ -141,6 +141,23 @@ def with_equal_timeouts(comparison):
         without_sessions(comparison, ensembles, 'CPU time of three members without sessions, with equal timeouts')
 
 
+def encrypted_members(comparison):
+    """Gives ZooKeeper's members TLS too. Quorate's members already have it, through their secret."""
+    options = comparison.options
+    trust_store, key_store = make_certificates()
+
+    def encrypt(members):
+        if isinstance(members[0].product, ZooKeeper):
+            ZooKeeper.add_member_tls(members, trust_store, key_store)
+
+    with started([product.tuned() for product in comparison.services], 3, options, encrypt, lines=FEW_SNAPSHOTS) as ensembles:
+        warm_up(ensembles, options.seconds)
+        comparison.alternate(
+            [comparison.add(f'median latency of a write, {TLS_RATE:,} writes per second, ZooKeeper with sslQuorum', 'ms')],
+            list(ensembles), min(ROUNDS_MAX, options.rounds),
+            lambda product: [percentile(pace(ensembles[product], **SMALL, rate=TLS_RATE, seconds=3 * options.seconds).samples, 50)])
+
+
 def beside_large_writes(comparison, ensembles):
     seconds = 4 * comparison.options.seconds
 
@@ -360,7 +377,8 @@ def tls_cost(comparison):
     """Compares two ensembles of each binary of Quorate. ZooKeeper is left out, because it would need two further warm-ups."""
     options = comparison.options
     trust_store, key_store = make_certificates()
-    secure = {product: copy.copy(product) for product in comparison.products if isinstance(product, Quorate)}
+    plain = [product.without_secret() for product in comparison.products if isinstance(product, Quorate)]
+    secure = {product: copy.copy(product) for product in plain}
 
     def adjust(members):
         if members[0].product not in secure:

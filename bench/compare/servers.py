@@ -288,10 +288,15 @@ class ZooCfgProduct(Product):
 class Quorate(ZooCfgProduct):
     def __init__(self, binary, name='Quorate', has_secret=False):
         self.name, self.command = name, [binary.resolve(), 'serve']
-        self.own_lines = [f'quorate.peerSecret={secrets.token_hex()}'] if has_secret else []
+        self.peer_lines = [f'quorate.peerSecret={secrets.token_hex()}'] if has_secret else []
 
     def members(self, folder, port, size, lines=(), addresses=None):
-        return super().members(folder, port, size, [*lines, *self.own_lines], addresses)
+        return super().members(folder, port, size, [*lines, *(self.peer_lines if size > 1 else [])], addresses)
+
+    def without_secret(self):
+        plain = copy.copy(self)
+        plain.peer_lines = []
+        return plain
 
     def writes_between_snapshots(self, znodes):
         """By default, a snapshot is due when the journal has grown by the size of the tree."""
