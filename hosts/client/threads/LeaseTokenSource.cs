@@ -12,6 +12,11 @@ internal sealed class LeaseTokenSource : CancellationTokenSource
 {
     private static readonly bool HasHalves = ProbeHalves();
 
+    private readonly TaskCompletionSource _callbacksReturned = new();
+
+    /// <summary>Completes when the token is cancelled and all its callbacks have returned.</summary>
+    public Task CallbacksReturned => _callbacksReturned.Task;
+
     /// <summary>
     /// Cancels the token without running its callbacks. Returns whether the caller must arrange a call to <see cref="RunCallbacks"/>.
     /// </summary>
@@ -21,10 +26,17 @@ internal sealed class LeaseTokenSource : CancellationTokenSource
     /// <exception cref="AggregateException">Callbacks have thrown. All have run.</exception>
     public void RunCallbacks()
     {
-        if (HasHalves)
-            ExecuteCallbackHandlers(this, throwOnFirstException: false);
-        else
-            Cancel();
+        try
+        {
+            if (HasHalves)
+                ExecuteCallbackHandlers(this, throwOnFirstException: false);
+            else
+                Cancel();
+        }
+        finally
+        {
+            _callbacksReturned.TrySetResult();
+        }
     }
 
     private static bool ProbeHalves()

@@ -3,8 +3,10 @@ namespace Quorate;
 // Deadlines, and the tokens that they cancel. In real time, neither needs the thread pool. With any other clock, no thread is started.
 public sealed partial class QuorateSession
 {
+    /// <summary>How long a lease is kept for the callbacks of its cancelled token.</summary>
+    internal static readonly TimeSpan CallbacksTimeout = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan FenceLeadMax = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan CallbacksTimeout = TimeSpan.FromSeconds(2);
 
     private readonly CallbackThreads? _callbackThreads;   // null unless the clock is the real one
     private readonly List<Action> _dueCallbacks = [];

@@ -125,6 +125,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
         finally
         {
             stop.Unregister();   // Dispose would wait for the token's callbacks, and the work may have returned in one of them
+            await leadership.WaitForStopCallbacks().ConfigureAwait(IsSimulated);
         }
         if (leadership.Resignation is { } reason && !stopping.IsCancellationRequested)
             throw reason;

@@ -76,6 +76,47 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
+    public async Task A_stopping_host_keeps_the_lease_and_waits_while_a_cancellation_callback_runs()
+    {
+        using var host = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var cleanup = new SemaphoreSlim(0);
+        call.Token.Register(() =>
+        {
+            call.End.SetResult();
+            cleanup.Wait(Cancel);
+        });
+        // With a manual clock, callbacks run on the cancelling thread, and their timeout passes only when the test advances the time.
+        var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+        var cancelling = Task.Factory.StartNew(lifetime.StopApplication, Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await _log.Has("Job is giving up /job", Cancel);
+        var stopping = host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single().ExecuteTask!;
+        await Assert.ThrowsAsync<TimeoutException>(() => stopping.WaitAsync(TimeSpan.FromMilliseconds(300), Cancel));
+        Assert.Equal(LeaseEndReason.None, call.Leadership.EndReason);
+
+        cleanup.Release();
+        await Task.WhenAll(stopping, cancelling);
+        Assert.Equal(LeaseEndReason.Released, call.Leadership.EndReason);
+    }
+
+    [Fact]
+    public async Task A_hung_cancellation_callback_does_not_prevent_the_handover_at_shutdown()
+    {
+        using var realTime = MemoryEnsemble.Start();
+        using var host = await Start(new MemoryTransport(realTime));
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        var hang = new TaskCompletionSource();
+        call.Token.Register(() =>
+        {
+            call.End.SetResult();
+            hang.Task.Wait(TimeSpan.FromMinutes(2));
+        });
+        await host.StopAsync(Cancel);
+        Assert.Equal(LeaseEndReason.Released, call.Leadership.EndReason);
+        hang.SetResult();
+    }
+
+    [Fact]
     public async Task Cancelling_RunAsync_runs_the_leaders_callbacks_on_the_cancelling_thread()
     {
         using var realTime = MemoryEnsemble.Start();
