@@ -136,7 +136,7 @@ internal sealed class Fleet(string quorate, int port, CancellationToken cancel) 
         _haproxy = Launch(HAProxy!, "-db", "-f", config);
 
         var builder = Host.CreateEmptyApplicationBuilder(new() { Args = ["--ConnectionStrings:quorate", Server] });
-        builder.AddQuorateClient("quorate", options => options.ServicesCacheDirectory = Path.Combine(_folder, "caller"));
+        builder.AddQuorateClient("quorate", options => options.CacheDirectory = Path.Combine(_folder, "caller"));
         builder.Services.AddHttpClient("orders", static http => (http.BaseAddress, http.Timeout) = (new("http://orders"), CallTimeout))
             .AddQuorateServiceDiscovery();
         _host = builder.Build();

@@ -46,8 +46,8 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
             // Use a long timeout, because a session expiry would clean up leaked watches and so hide the leak.
             client.SessionTimeout = TimeSpan.FromSeconds(40);
             client.ServiceEndpoint = new("http://10.255.0.1:80");
-            client.ServicesCacheDirectory = "cache";
-            client.ServicesCacheMaxAge = TimeSpan.FromMinutes(1);
+            client.CacheDirectory = "cache";
+            client.CacheMaxAge = TimeSpan.FromMinutes(1);
         });
         builder.Services.AddSingleton(new QuorateOptions { ConnectionString = servers, Tls = tls })
             .AddSingleton<SoakApplication>().AddHostedService(static services => services.GetRequiredService<SoakApplication>())

@@ -51,8 +51,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
             Layout = options.ServicesLayout,
             Zone = options.Zone,
             SuspectTimeout = options.SuspectTimeout,
-            CacheDirectory = options.ServicesCacheDirectory,
-            CacheMaxAge = options.ServicesCacheMaxAge,
+            CacheDirectory = options.CacheDirectory,
+            CacheMaxAge = options.CacheMaxAge,
         };
     }
 
@@ -81,8 +81,12 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// </summary>
     public QuorateSession? Current => Volatile.Read(ref _latest).Session;
 
-    /// <summary>Logs the warning that a leader callback returned before it was cancelled; null if the host has no logger.</summary>
-    internal Action<string>? LeaderReturnedEarly { get; set; }
+    /// <summary>Logs a warning of a recipe that keeps running; null if the host has no logger.</summary>
+    internal Action<string>? WarningLog { get; set; }
+
+    /// <summary>Reports a rejection that no caller sees, in the host's log or else on standard error.</summary>
+    internal void WarnOfRejection(string warning) =>
+        Callbacks.Call(WarningLog ?? (static line => Console.Error.WriteLine($"Quorate: {line}")), warning);
 
     /// <summary>Gets the clock and timers that the sessions use.</summary>
     public TimeProvider Time => Options.Transport!.Time;

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-// The options of QuorateConnection.Registry.
+// The options of QuorateConnection.Registry, and of the disk cache that it shares with the settings.
 public sealed partial record QuorateOptions
 {
     /// <summary>Gets or sets the znode under which services are registered, or <c>/</c> for the root.</summary>
@@ -28,10 +28,11 @@ public sealed partial record QuorateOptions
     /// at the next startup if no majority responds, and only if the connection string has the same servers and chroot. Anyone with write
     /// access to the directory can redirect calls.
     /// </summary>
-    public string? ServicesCacheDirectory { get; set; }
+    public string? CacheDirectory { get; set; }
 
     /// <summary>
-    /// Gets or sets how long a list in <see cref="ServicesCacheDirectory"/> is used and retained after it was last known to be current.
+    /// Gets or sets how long instances and settings in <see cref="CacheDirectory"/> are used and retained after they were last known to
+    /// be current.
     /// </summary>
-    public TimeSpan ServicesCacheMaxAge { get; set; } = TimeSpan.FromDays(1);
+    public TimeSpan CacheMaxAge { get; set; } = TimeSpan.FromDays(1);
 }

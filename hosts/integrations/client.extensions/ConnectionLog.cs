@@ -13,7 +13,7 @@ internal static partial class ConnectionLog
                 LogState(logger, state, connection.Current);
         };
         connection.AttemptFailed += problem => Failed(logger, problem.Message);
-        connection.LeaderReturnedEarly = warning => ReturnedEarly(logger, warning);
+        connection.WarningLog = warning => RecipeWarning(logger, warning);
     }
 
     public static void Attach(ServiceRegistry registry, ILogger logger)
@@ -87,5 +87,5 @@ internal static partial class ConnectionLog
     private static partial void CacheFailed(ILogger logger, string problem);
 
     [LoggerMessage(9, LogLevel.Warning, "{Warning}")]
-    private static partial void ReturnedEarly(ILogger logger, string warning);
+    private static partial void RecipeWarning(ILogger logger, string warning);
 }

@@ -60,8 +60,8 @@ internal static class OptionsBinding
         options.ServicesLayout = Read(section, nameof(options.ServicesLayout), options.ServicesLayout, ParseLayout);
         options.Zone = section[nameof(options.Zone)] ?? options.Zone;
         options.SuspectTimeout = Read(section, nameof(options.SuspectTimeout), options.SuspectTimeout);
-        options.ServicesCacheDirectory = ReadPath(section, nameof(options.ServicesCacheDirectory), options.ServicesCacheDirectory);
-        options.ServicesCacheMaxAge = Read(section, nameof(options.ServicesCacheMaxAge), options.ServicesCacheMaxAge);
+        options.CacheDirectory = ReadPath(section, nameof(options.CacheDirectory), options.CacheDirectory);
+        options.CacheMaxAge = Read(section, nameof(options.CacheMaxAge), options.CacheMaxAge);
     }
 
     private static void BindHosting(QuorateOptions options, IConfigurationSection section)

@@ -16,8 +16,8 @@ internal sealed class OptionsValidation : IValidateOptions<QuorateOptions>
         CheckSpan(nameof(options.HealthCheckPeriod), options.HealthCheckPeriod, "00:00:02", faults);
         if (options.DrainTime != TimeSpan.Zero)
             CheckSpan(nameof(options.DrainTime), options.DrainTime, "00:00:03", faults);
-        if (options.ServicesCacheMaxAge <= TimeSpan.Zero)
-            faults.Add($"{Key(nameof(options.ServicesCacheMaxAge))} is {options.ServicesCacheMaxAge}: it must be positive.");
+        if (options.CacheMaxAge <= TimeSpan.Zero)
+            faults.Add($"{Key(nameof(options.CacheMaxAge))} is {options.CacheMaxAge}: it must be positive.");
         if (options.LockDelay < TimeSpan.Zero || options.LockDelay > TimeSpan.FromMinutes(1))
             faults.Add($"{Key(nameof(options.LockDelay))} is {options.LockDelay}: it must be between 0 and 1 minute, such as 00:00:01.");
         if (options.ServicesRoot is not ("/" or ['/', .., not '/']))

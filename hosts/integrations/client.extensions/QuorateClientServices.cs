@@ -230,9 +230,14 @@ public static class QuorateClientServices
     }
 
     private static IServiceCollection AddRegisteredInstance(
-        this IServiceCollection services, Func<IServiceProvider, CancellationToken, ValueTask<ServiceInstance?>> instance) =>
-        services.AddSingleton<IHostedService>(provider => new RegisteredInstance(
+        this IServiceCollection services, Func<IServiceProvider, CancellationToken, ValueTask<ServiceInstance?>> instance)
+    {
+        var number = services.Count(static service => service.ServiceType == typeof(RegisteredInstance)) + 1;
+        var name = number == 1 ? "quorate_instance" : $"quorate_instance:{number}";
+        services.AddKeyedSingleton(name, (provider, _) => new RegisteredInstance(
             provider.GetRequiredService<ServiceRegistry>(), cancellation => instance(provider, cancellation),
             HealthProbe.Readiness(provider), provider.GetRequiredService<IOptions<QuorateOptions>>().Value,
             provider.GetRequiredService<ILogger<RegisteredInstance>>()));
+        return services.AddHostedCheck<RegisteredInstance>(name, new(Key: null));
+    }
 }

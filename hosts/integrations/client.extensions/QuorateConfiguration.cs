@@ -8,7 +8,7 @@ public static class QuorateConfiguration
     /// <summary>
     /// Adds the znodes under <paramref name="path"/> as a configuration source. Relative paths become keys: <c>PATH/Orders/Limit</c> maps
     /// to <c>Orders:Limit</c>. Values are loaded when the configuration is built and reloaded on every change. If
-    /// <see cref="QuorateOptions.ServicesCacheDirectory"/> is set, an application that starts during an outage uses the last known
+    /// <see cref="QuorateOptions.CacheDirectory"/> is set, an application that starts during an outage uses the last known
     /// values.
     /// </summary>
     /// <param name="builder">

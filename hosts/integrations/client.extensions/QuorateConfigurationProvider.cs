@@ -73,9 +73,9 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
 
     private CacheFile? OpenFile()
     {
-        if (options.ServicesCacheDirectory is not { } directory)
+        if (options.CacheDirectory is not { } directory)
             return null;
-        var store = new CacheStore(directory, options.ServicesCacheMaxAge, options.Transport?.Time ?? TimeProvider.System);
+        var store = new CacheStore(directory, options.CacheMaxAge, options.Transport?.Time ?? TimeProvider.System);
         return new(store, options.ConnectionString, $"settings {options.ConnectionName} {path}")
         {
             IsCurrent = () => _followed is { IsCurrent: true } cache && !LacksRequiredRoot(cache.Snapshot),

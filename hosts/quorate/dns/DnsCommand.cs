@@ -74,7 +74,7 @@ internal sealed class DnsCommand
             {
                 ServicesLayout = layout,
                 ServicesRoot = parsed.GetValue(_root) ?? (layout == ServiceLayout.Dubbo ? "/dubbo" : ServiceRegistry.DefaultRoot),
-                ServicesCacheDirectory = parsed.GetValue(_cache),
+                CacheDirectory = parsed.GetValue(_cache),
             });
             using var outages = new OutageMonitor(connection, static line => Console.Error.WriteLine($"quorate: {line}"));
             var directory = new ServiceDirectory(connection.Registry, ElectionsOf(parsed, connection), parsed.GetValue(_suspects));

@@ -60,7 +60,11 @@ internal static class Register
         var connectionOptions = options.OptionsOf(parsed);   // a malformed option fails before anything starts
         using var withdrawn = new CancellationTokenSource();
         await using var job = new Job(options.Session.ArgumentsOf(parsed));
-        await using var connection = new QuorateConnection(connectionOptions) { SessionOpened = job.Guard };
+        await using var connection = new QuorateConnection(connectionOptions)
+        {
+            SessionOpened = job.Guard,
+            WarningLog = static line => JobOptions.Print(line),
+        };
         using var outages = new OutageMonitor(connection, static line => JobOptions.Print(line));
         connection.Registry.Check(instance);
         connection.Open();
@@ -87,7 +91,7 @@ internal static class Register
 
     /// <summary>
     /// Registers the service instance, publishes each change of its status, and finally deregisters it. If the servers reject the
-    /// registration, stops the program.
+    /// first registration, stops the program.
     /// </summary>
     private static async Task KeepListed(
         ServiceRegistry registry, ChannelReader<ServiceInstance> wanted, Job job, CancellationToken withdrawn)
@@ -96,7 +100,7 @@ internal static class Register
         {
             await using var registration = await registry.RegisterAsync(await wanted.ReadAsync(withdrawn), withdrawn);
             await foreach (var instance in wanted.ReadAllAsync(withdrawn))
-                await registration.UpdateAsync(instance, withdrawn);
+                await Update(registration, instance, withdrawn);
         }
         catch (OperationCanceledException)
         {
@@ -106,6 +110,18 @@ internal static class Register
         {
             job.Refused();
             throw;
+        }
+    }
+
+    private static async Task Update(ServiceRegistration registration, ServiceInstance instance, CancellationToken withdrawn)
+    {
+        try
+        {
+            await registration.UpdateAsync(instance, withdrawn);
+        }
+        catch (QuorateException)
+        {
+            // The registration logs the rejection, and retries.
         }
     }
 }

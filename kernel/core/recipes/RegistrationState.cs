@@ -9,7 +9,7 @@ public enum RegistrationState : byte
     Registered,
     /// <summary>The znode belongs to another session. The registration waits until it is deleted.</summary>
     Blocked,
-    /// <summary>A server rejected the registration, and retrying would not help.</summary>
+    /// <summary>A server rejected the registration, for example because of an ACL. It is retried every 10 seconds.</summary>
     Rejected,
     /// <summary>The registration was released, and its znode is deleted.</summary>
     Released,

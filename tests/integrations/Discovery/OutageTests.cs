@@ -55,14 +55,14 @@ public sealed class OutageTests
         using var folder = new TempFolder();
         await using var world = new Deployment();
         await world.Instance("a");
-        var first = await world.Caller(options => options.ServicesCacheDirectory = folder.Path);
+        var first = await world.Caller(options => options.CacheDirectory = folder.Path);
         await Sees(first, static view => view.Instances.Count == 1);
         await Until(() => Directory.GetFiles(folder.Path, "*.json")
             // One cache file holds the service names, and the other holds the instances.
             .Count(static file => !TempFolder.ReadShared(file).Contains("{}", StringComparison.Ordinal)) == 2);
         await first.StopAsync(Cancel);
         world.Ensemble.Members[0].Kill();
-        Assert.Equal("a", await Get(await world.Caller(options => options.ServicesCacheDirectory = folder.Path)));
+        Assert.Equal("a", await Get(await world.Caller(options => options.CacheDirectory = folder.Path)));
     }
 
     [Theory]

@@ -192,7 +192,7 @@ public class RegistrationTests
     }
 
     [Fact]
-    public void A_registration_whose_create_is_denied_reports_the_error_and_does_not_retry()
+    public void A_registration_whose_create_is_denied_reports_the_error_and_waits_for_Retry()
     {
         var registration = new Registration(Ours, Words);
         registration.Answered(RequestOutcome.Answered, ErrorCode.NoNode, default, []);
@@ -200,6 +200,24 @@ public class RegistrationTests
         Assert.Equal((RegistrationState.Rejected, ErrorCode.NoAuth), (registration.State, registration.Refusal));
         registration.Changed();
         Assert.Equal(RegistrationRequest.None, registration.Request);
+        registration.Retry();
+        Run(registration, new OneZnode());
+        Assert.Equal((true, ErrorCode.Ok), (registration.IsSettled, registration.Refusal));
+    }
+
+    [Fact]
+    public void A_retried_registration_does_not_replace_the_znode_of_a_running_client_with_equal_data()
+    {
+        var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
+        Run(registration, node);
+        node.Remove();
+        registration.Changed();
+        registration.Answered(RequestOutcome.Answered, ErrorCode.NoNode, default, []);
+        registration.Answered(RequestOutcome.Answered, ErrorCode.NoAuth, default, []);
+        node.Put(Former, Words);
+        registration.Retry();
+        Run(registration, node);
+        Assert.Equal((RegistrationState.Blocked, Former), (registration.State, node.Owner!.Value));
     }
 
     /// <summary>

@@ -28,6 +28,12 @@ public sealed class ServiceRegistration : IAsyncDisposable
     /// </summary>
     public RegistrationState State => _node.State;
 
+    /// <inheritdoc cref="PersistentEphemeral.Created"/>
+    internal Task Created => _node.Created;
+
+    /// <inheritdoc cref="PersistentEphemeral.Rejection"/>
+    internal string? Rejection => _node.Rejection;
+
     /// <summary>
     /// Occurs when the registration state changes. Handlers must return quickly. Any exceptions they throw are passed to
     /// <see cref="QuorateOptions.CallbackFailed"/>.
@@ -41,7 +47,7 @@ public sealed class ServiceRegistration : IAsyncDisposable
     /// <param name="instance">The updated instance. The service name must be unchanged, and the ID must be unchanged or empty.</param>
     /// <param name="cancellationToken">A token to cancel the wait.</param>
     /// <exception cref="ArgumentException">The service name or ID differs, or the instance is not valid for registration.</exception>
-    /// <exception cref="QuorateException">A server rejected the data.</exception>
+    /// <exception cref="QuorateException">A server rejected the data. The update is retried every 10 seconds.</exception>
     /// <exception cref="ObjectDisposedException">The registration or its connection has been disposed.</exception>
     public async ValueTask UpdateAsync(ServiceInstance instance, CancellationToken cancellationToken = default)
     {

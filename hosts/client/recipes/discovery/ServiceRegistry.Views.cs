@@ -14,7 +14,7 @@ public sealed partial class ServiceRegistry
 
     /// <summary>
     /// Gets or sets the callback invoked when a server rejects a refresh of a known list, or a file in
-    /// <see cref="QuorateOptions.ServicesCacheDirectory"/> cannot be read or written. It receives the error message and must be fast and
+    /// <see cref="QuorateOptions.CacheDirectory"/> cannot be read or written. It receives the error message and must be fast and
     /// thread-safe. The default writes to standard error; under the generic host, a warning is logged.
     /// </summary>
     public Action<string> CacheFailed { get; set; } = static message => Console.Error.WriteLine($"Quorate: {message}");
@@ -25,10 +25,10 @@ public sealed partial class ServiceRegistry
     /// <inheritdoc cref="QuorateOptions.SuspectTimeout"/>
     internal TimeSpan SuspectTimeout { get; init; } = new DiscoverySettings().SuspectTimeout;
 
-    /// <inheritdoc cref="QuorateOptions.ServicesCacheDirectory"/>
+    /// <inheritdoc cref="QuorateOptions.CacheDirectory"/>
     internal string? CacheDirectory { get; init; }
 
-    /// <inheritdoc cref="QuorateOptions.ServicesCacheMaxAge"/>
+    /// <inheritdoc cref="QuorateOptions.CacheMaxAge"/>
     internal TimeSpan CacheMaxAge { get; init; } = TimeSpan.FromDays(1);
 
     internal CacheStore? CacheStore => CacheDirectory is { } directory

@@ -31,7 +31,8 @@ public sealed partial class ServiceRegistry
 
     /// <summary>
     /// Registers an instance and keeps it registered until the registration is disposed, even if the connection or session is lost or
-    /// another client deletes the znode. The instance is discoverable once the call completes.
+    /// another client deletes the znode. The instance is discoverable once the call completes. A later rejection is logged, and
+    /// retried every 10 seconds.
     /// </summary>
     /// <param name="instance">The instance to register.</param>
     /// <param name="cancellationToken">A token to cancel the registration.</param>
@@ -43,6 +44,23 @@ public sealed partial class ServiceRegistry
     /// <exception cref="NotSupportedException">The layout is <see cref="ServiceLayout.Dubbo"/>.</exception>
     public async ValueTask<ServiceRegistration> RegisterAsync(ServiceInstance instance, CancellationToken cancellationToken = default)
     {
+        var registration = await BeginRegistration(instance, retriesFirstCreate: false, cancellationToken).ConfigureAwait(IsSimulated);
+        try
+        {
+            await registration.Created.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
+            return registration;
+        }
+        catch
+        {
+            _ = registration.DisposeAsync().AsTask();   // in the background: the caller no longer waits
+            throw;
+        }
+    }
+
+    /// <summary>Validates an instance and starts to register it, without waiting for its znode.</summary>
+    internal async ValueTask<ServiceRegistration> BeginRegistration(
+        ServiceInstance instance, bool retriesFirstCreate, CancellationToken cancellationToken)
+    {
         ArgumentNullException.ThrowIfNull(instance);
         if (Layout == ServiceLayout.Dubbo)
             throw new NotSupportedException(
@@ -53,18 +71,8 @@ public sealed partial class ServiceRegistry
         Check(instance);
         if (instance.Id.Length == 0)
             instance = instance with { Id = Connection.NewRandom().Next().ToString("x16", CultureInfo.InvariantCulture) };
-        var node = new PersistentEphemeral(Connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), Encode(instance));
-        var registration = new ServiceRegistration(this, instance, node);
-        try
-        {
-            await node.Created.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
-            return registration;
-        }
-        catch
-        {
-            _ = registration.DisposeAsync().AsTask();   // in the background: the caller no longer waits
-            throw;
-        }
+        var path = ZnodePath.Child(PathOf(instance.Service), Named(instance.Id));
+        return new(this, instance, new PersistentEphemeral(Connection, path, Encode(instance), retriesFirstCreate));
     }
 
     internal byte[] Encode(ServiceInstance instance) =>

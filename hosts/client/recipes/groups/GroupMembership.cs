@@ -19,6 +19,7 @@ public sealed class GroupMembership : IAsyncDisposable
         if (ZnodePath.NameFault(name) is { } fault)
             throw new ArgumentException($"'{name}' is not a valid member name: it {fault}.", nameof(name));
         var cache = await TreeCache.Open(connection, path, depth: 1, cancellationToken).ConfigureAwait(IsSimulated);
+        cache.RetriesRejections = true;   // Members cannot report an error, so the list would go stale unnoticed
         var own = new PersistentEphemeral(connection, ZnodePath.Child(path, name), data.ToArray());
         var membership = new GroupMembership(cache, own);
         try

@@ -9,13 +9,19 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The delay after a rejection. An operator may correct an ACL or raise a quota, and no watch reports that.</summary>
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(10);
+
     private readonly QuorateConnection _connection;
+    private readonly bool _retriesFirstCreate;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _leaving = new();
     private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _loop;
     private Task _changed = Task.CompletedTask;
-    private QuorateException? _refusal;
+    private Task? _retryPause;   // null unless a retry is pending
+    private QuorateException? _refusal;   // the exception for Registration.Refusal
+    private volatile string? _rejection;
     private volatile Revision _newest;
 
     /// <summary>A version of the znode's data. A revision that replaces an unwritten one shares its <paramref name="Written"/>.</summary>
@@ -24,9 +30,14 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         public CancellationTokenSource Replaced { get; } = new();
     }
 
-    public PersistentEphemeral(QuorateConnection connection, string path, byte[] data)
+    /// <summary>
+    /// Starts to create the znode. A rejection is logged and retried, except that it fails <see cref="Created"/> unless
+    /// <paramref name="retriesFirstCreate"/> is set.
+    /// </summary>
+    public PersistentEphemeral(QuorateConnection connection, string path, byte[] data, bool retriesFirstCreate = false)
     {
         _connection = connection;
+        _retriesFirstCreate = retriesFirstCreate;
         Path = ZnodePath.Checked(path);
         _newest = new(data, _created);
         _loop = RunLoop();
@@ -40,7 +51,10 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     /// <summary>Called when <see cref="State"/> has changed.</summary>
     public Action<RegistrationState>? StateChanged { get; set; }
 
-    /// <summary>Completes when the znode is created for the first time. Fails if a server rejects it.</summary>
+    /// <summary>Describes why the servers reject the znode or its latest data; null once they have accepted it.</summary>
+    public string? Rejection => _rejection;
+
+    /// <summary>Completes when the znode is created for the first time.</summary>
     public Task Created => _created.Task;
 
     /// <summary>Changes the data. The task completes when the znode contains this update or a later one.</summary>
@@ -123,21 +137,33 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
                     await Ask(session, registration, watches).ConfigureAwait(IsSimulated);
                 else if (registration.State == RegistrationState.Rejected && (isReleased || session.Ended.IsCompleted))
                     return;
-                else if (registration.State == RegistrationState.Rejected)
-                    await WaitFor(session.Ended, revision).ConfigureAwait(IsSimulated);
+                else if (registration.Refusal != ErrorCode.Ok)
+                    await RetryAfterPause(session, registration, revision).ConfigureAwait(IsSimulated);
                 else if (await WaitFor(_changed, revision).ConfigureAwait(IsSimulated))
                     registration.Changed();
-                Become(registration.State);
-                if (registration.State == RegistrationState.Rejected)
-                    Fail(_refusal!);
-                else if (registration.IsSettled)
-                    Settle(revision, registration.Refusal == ErrorCode.Ok ? null : _refusal);
+                Publish(registration, revision);
             }
         }
         catch (Exception problem) when (problem is SessionExpiredException or AuthFailedException or ObjectDisposedException)
         {
             // The session has ended, and the znode with it.
         }
+    }
+
+    /// <summary>Retries when the pause is over. Other events end the wait early, but do not restart the pause.</summary>
+    private async Task RetryAfterPause(QuorateSession session, Registration registration, Revision revision)
+    {
+        _retryPause ??= Task.Delay(RetryPause, session.Time, _leaving.Token);
+        var changed = registration.State == RegistrationState.Rejected ? session.Ended : _changed;
+        if (!await WaitFor(Task.WhenAny(changed, _retryPause).Unwrap(), revision).ConfigureAwait(IsSimulated))
+            return;
+        if (!_retryPause.IsCompleted)
+        {
+            registration.Changed();
+            return;
+        }
+        _retryPause = null;
+        registration.Retry();
     }
 
     /// <summary>Waits for an event. Returns false if disposal or a data update interrupts the wait.</summary>
@@ -172,8 +198,9 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         {
             if (refusal.Code == ErrorCode.ThrottledOp)
                 await Task.Delay(OverloadPause, session.Time).ConfigureAwait(IsSimulated);
-            _refusal = refusal;
             registration.Answered(RequestOutcome.Answered, refusal.Code, default, default);
+            if (registration.Refusal == refusal.Code)
+                _refusal = refusal;
         }
     }
 
@@ -204,9 +231,37 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         }
     }
 
+    /// <summary>Shows the registration's progress in the state, the log, and the tasks that callers await.</summary>
+    private void Publish(Registration registration, Revision revision)
+    {
+        var refusal = registration.Refusal == ErrorCode.Ok ? null : _refusal;
+        if (refusal is not null)
+            ReportRejection(refusal);
+        else if (registration.IsSettled || registration.State == RegistrationState.Blocked)
+            _rejection = null;
+        Become(registration.State);
+        var awaitsFirstCreate = _retriesFirstCreate && !Created.IsCompleted;
+        if (registration.IsSettled)
+            Settle(revision, refusal);
+        else if (registration.State == RegistrationState.Rejected && !awaitsFirstCreate)
+            Fail(refusal!);
+    }
+
+    /// <summary>Logs a rejection when it begins or changes.</summary>
+    private void ReportRejection(QuorateException refusal)
+    {
+        var willRetry = (_retriesFirstCreate || Created.IsCompletedSuccessfully) && !_leaving.IsCancellationRequested;
+        var rejection = $"The registration {Path} was rejected. {refusal.Message}";
+        if (!willRetry || rejection == _rejection)
+            return;
+        _rejection = rejection;
+        _connection.WarnOfRejection($"{rejection} Retrying every {RetryPause.TotalSeconds:0} s.");
+    }
+
     private void Become(RegistrationState state)
     {
-        if (State == state)
+        var isRetrying = State == RegistrationState.Rejected && state == RegistrationState.Seeking;
+        if (State == state || isRetrying)
             return;
         State = state;
         _connection.Callbacks.Call(StateChanged, state);

@@ -184,7 +184,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
     {
         var warning = $"The leader of {Path} returned before it was cancelled, so it gave up the leadership. Rejoining the election in "
             + $"{pause.TotalSeconds:0} s. To remain the leader, keep running until leadership.CancellationToken is cancelled.";
-        if (_queue.Sessions.Connection?.LeaderReturnedEarly is { } log)
+        if (_queue.Sessions.Connection?.WarningLog is { } log)
             log(warning);
         else
             Trace.TraceWarning(warning);

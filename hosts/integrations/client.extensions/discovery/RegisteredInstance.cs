@@ -1,20 +1,27 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
 namespace Quorate;
 
 /// <summary>
 /// A hosted service that registers this application as a service instance once its health checks pass. On shutdown it deregisters the
-/// instance, then waits for the drain time before the web server stops.
+/// instance, then waits for the drain time before the web server stops. It also serves as the registration's health check.
 /// </summary>
 internal sealed partial class RegisteredInstance(
     ServiceRegistry registry, Func<CancellationToken, ValueTask<ServiceInstance?>> instance, HealthProbe readiness,
     QuorateOptions options, ILogger<RegisteredInstance> logger)
-    : IHostedLifecycleService, IDisposable
+    : IHostedLifecycleService, IHealthCheck, IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private Task? _removing;
     private Task _registering = Task.CompletedTask;
-    private ServiceRegistration? _registration;
+    private volatile ServiceRegistration? _registration;
+    private volatile string? _failure;   // why the instance can never be registered
     private string? _fault;
+
+    // Report Degraded at worst. The application still works, and a restart would not make the servers accept it.
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(FindProblem() is { } problem ? HealthCheckResult.Degraded(problem) : HealthCheckResult.Healthy());
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
@@ -42,6 +49,14 @@ internal sealed partial class RegisteredInstance(
 
     public void Dispose() => _stopping.Dispose();
 
+    private string? FindProblem() => _registration switch
+    {
+        null => _failure,
+        { Rejection: { } rejection } => rejection,
+        { State: RegistrationState.Blocked, Path: var path } => $"Another session owns {path}. Give each instance its own ID.",
+        _ => null,
+    };
+
     private async Task Register()
     {
         try
@@ -54,7 +69,8 @@ internal sealed partial class RegisteredInstance(
             if (own.Service.Contains('.', StringComparison.Ordinal))
                 HasDot(own.Service);
             await Until(isReady: true, own.Service).ConfigureAwait(false);
-            _registration = await registry.RegisterAsync(own, _stopping.Token).ConfigureAwait(false);
+            _registration = await registry.BeginRegistration(own, retriesFirstCreate: true, _stopping.Token).ConfigureAwait(false);
+            await _registration.Created.WaitAsync(_stopping.Token).ConfigureAwait(false);
             Registered(_registration.Path, own.Endpoint);
             _registration.StateChanged += LogState;
             for (var isReady = false; ; isReady = !isReady)
@@ -70,6 +86,7 @@ internal sealed partial class RegisteredInstance(
         }
         catch (Exception problem)
         {
+            _failure = problem.Message;
             NotRegistered(problem.Message);
         }
     }
@@ -97,9 +114,9 @@ internal sealed partial class RegisteredInstance(
         {
             await _registration!.UpdateAsync(own, _stopping.Token).ConfigureAwait(false);
         }
-        catch (QuorateException refusal)
+        catch (QuorateException)
         {
-            NotRegistered(refusal.Message);
+            // The registration logs the rejection, and retries.
         }
     }
 
@@ -111,7 +128,8 @@ internal sealed partial class RegisteredInstance(
             return;
         registration.StateChanged -= LogState;   // do not log a warning for this deliberate deregistration
         await registration.DisposeAsync().ConfigureAwait(false);
-        await Task.Delay(options.DrainTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (registration.Created.IsCompletedSuccessfully)
+            await Task.Delay(options.DrainTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void LogState(RegistrationState state)

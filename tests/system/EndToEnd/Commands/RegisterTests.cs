@@ -102,6 +102,25 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         Assert.Null(await Entry());
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Register_keeps_its_program_running_while_a_later_registration_is_rejected()
+    {
+        var parent = $"/services/{_service}";
+        using var listener = Listen();
+        using var command = Start("until [ -e \"$0\" ]; do sleep 0.05; done; exit 4");
+        await Listed("endpoint");
+        // Data keeps the container from being deleted while it is empty.
+        await _client.SetDataAsync(parent, "kept"u8.ToArray(), cancellationToken: Cancel);
+        await _client.SetAclAsync(parent, [new(Permissions.All & ~Permissions.Create, "world", "anyone")], cancellationToken: Cancel);
+        await _client.DeleteAsync($"{parent}/{(await _client.GetChildrenAsync(parent, Cancel)).Names[0]}", cancellationToken: Cancel);
+        await Until(() => command.Output.Contains("Retrying every 10 s", StringComparison.Ordinal));
+        listener.Stop();   // so that a status update is rejected too
+        await _client.SetAclAsync(parent, AclRule.Open, cancellationToken: Cancel);
+        await Listed("notReady");
+        _folder.Write("end", "");
+        Assert.Equal(4, await command.Exit(TestContext.Current.CancellationToken));
+    }
+
     [Theory(Timeout = 300_000)]
     // In the first case quorate is suspended, so if the group's SIGTERM reached the program directly, it would arrive before
     // deregistration.

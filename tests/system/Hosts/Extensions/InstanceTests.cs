@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorate.Hosts.Embedded;
@@ -119,6 +120,8 @@ public sealed class InstanceTests : IDisposable
         await host.StartAsync(Cancel);
         while (!_log.Complaints.Any(static line => line.Contains("localhost:5000", StringComparison.Ordinal)))
             await Task.Delay(5, Cancel);
+        var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel);
+        Assert.Equal(HealthStatus.Degraded, health.Entries["quorate_instance"].Status);
         await host.StopAsync(Cancel);
     }
 

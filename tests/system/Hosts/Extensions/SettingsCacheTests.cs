@@ -152,7 +152,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         await log.Has("Warning: Settings under /Orders: /app does not exist", Cancel);
         Assert.Equal("10", settings["Limit"]);
 
-        void ConfigureChroot(QuorateOptions options) => (options.ConnectionString, options.ServicesCacheDirectory) = (servers, Cache);
+        void ConfigureChroot(QuorateOptions options) => (options.ConnectionString, options.CacheDirectory) = (servers, Cache);
     }
 
     [Fact]
@@ -166,7 +166,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         {
             options.ConnectionString = ensemble.ConnectionString;
             options.Transport = new MemoryTransport(ensemble);
-            options.ServicesCacheDirectory = _folder["manual"];
+            options.CacheDirectory = _folder["manual"];
         });
         var log = new LogLines();
         SettingsLog.Attach(settings, log);
@@ -237,7 +237,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         await _connection.Transaction().Delete("/app/Orders/Limit").Delete("/app/Orders").Delete("/app").CommitAsync(Cancel);
 
     private void Configure(QuorateOptions options) =>
-        (options.ConnectionString, options.ServicesCacheDirectory) = (_ensemble.ConnectionString, Cache);
+        (options.ConnectionString, options.CacheDirectory) = (_ensemble.ConnectionString, Cache);
 
     private ConfigurationManager StartCutOff(string path, bool optional, string? servers = null)
     {
