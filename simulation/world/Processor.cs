@@ -13,7 +13,7 @@ internal sealed class Processor(Scenario scenario)
 
     public TimeSpan LongestBatch { get; private set; }
 
-    /// <summary>The time that the present batch has taken so far; zero between batches.</summary>
+    /// <summary>The time that the current batch has taken so far; zero between batches.</summary>
     /// <remarks>The work is clamped at zero, because installing a snapshot resets the server's work counter.</remarks>
     public TimeSpan Spent => _server is null ? TimeSpan.Zero : new(scenario.Slowdown * (scenario.InputTime.Ticks * _inputs
         + scenario.SendTime.Ticks * _sockets.Count + scenario.WorkTime.Ticks * Math.Max(0, _server.Work - _workBefore) / 1000));

@@ -257,10 +257,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// </summary>
     private string? FindRefusedCredential(PeerLinks links, PeerOptions before, PeerOptions after, IEnumerable<MemberStatus> others)
     {
-        var present = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
+        var current = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
         var coming = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
-        if (!Accepts(present, coming) || !Accepts(coming, present))
-            return present.HasSecret == coming.HasSecret ? "it has a different secret" : "only one side has a secret";
+        if (!Accepts(current, coming) || !Accepts(coming, current))
+            return current.HasSecret == coming.HasSecret ? "it has a different secret" : "only one side has a secret";
         if (others.Any(WouldLoseLink))
             return "only one side uses TLS with a key store, because a portUnification step was skipped";
         if (after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } fault)

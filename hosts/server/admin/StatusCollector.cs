@@ -232,7 +232,7 @@ internal sealed class StatusCollector(
     /// Rereads the configuration. Returns it along with this machine's problems, including any that a restart would cause.
     /// </summary>
     private async Task<(ServerOptions Next, List<Problem> Problems)> CheckRestart(
-        IReadOnlyList<Problem> present, MemberList? list, PeerLinks? linked, IEnumerable<MemberStatus> others)
+        IReadOnlyList<Problem> current, MemberList? list, PeerLinks? linked, IEnumerable<MemberStatus> others)
     {
         var next = options;
         Problem? forPeers = null, forClients = null;
@@ -240,15 +240,15 @@ internal sealed class StatusCollector(
         // Skip the restart check if reloading has already rejected a certificate or secret file. The check would report the same file
         // again, with less useful advice.
         var hasRefusedFile = files.Values.Any(static value => value is { Refusal.MayBePlanned: false, IsSuperseded: false });
-        if (!hasRefusedFile && !present.Any(RestartRules.PreventsCheck))
+        if (!hasRefusedFile && !current.Any(RestartRules.PreventsCheck))
         {
             var refusal = await InTime<Problem?>(
                 _rereading, LookupTimeout, RestartRules.CheckTimedOut(), () => RestartCheck.FindRefusal(options, Verify));
             if (refusal is not null)
-                return (next, [refusal, .. present]);
+                return (next, [refusal, .. current]);
         }
 
-        List<Problem?> problems = [.. present];
+        List<Problem?> problems = [.. current];
         if (links is null)
             problems.Add(forClients);
         else

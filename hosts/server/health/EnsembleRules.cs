@@ -125,8 +125,8 @@ internal static class EnsembleRules
             return null;
         var byRole = status.Members.ToLookup(
             static it => it.IsObserver, static it => new Member(new((byte)it.Id), it.PeerAddress, it.ClientAddress));
-        var present = new Membership([.. byRole[false]], [.. byRole[true]]);
-        var difference = new MembershipDifference(present, inFile);
+        var current = new Membership([.. byRole[false]], [.. byRole[true]]);
+        var difference = new MembershipDifference(current, inFile);
         if (difference.Moved is [var moved, ..])
             return ProblemKinds.MembersPending.With(
                 $"{status.MembersFile} is not being applied: it has {AddressesOf(inFile.Find(moved.Id)!)} for member {moved.Id}, "
@@ -135,10 +135,10 @@ internal static class EnsembleRules
         if (difference.Count == 0)
             return null;
         var remedy = "If this persists, give all servers the same file, and start the servers it lists.";
-        if (present.Members.All(member => inFile.Find(member.Id) is null))
+        if (current.Members.All(member => inFile.Find(member.Id) is null))
             remedy += " With sslQuorum, keep the members' lines in the file until the new servers have joined.";
         return ProblemKinds.MembersPending.With(
-            $"The members are {RolesOf(present)}, but {status.MembersFile} lists {RolesOf(inFile)}.", remedy);
+            $"The members are {RolesOf(current)}, but {status.MembersFile} lists {RolesOf(inFile)}.", remedy);
 
         static string AddressesOf(Member member) => $"{member.PeerAddress};{member.ClientAddress}".TrimEnd(';');
 

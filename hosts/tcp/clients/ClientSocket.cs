@@ -332,7 +332,7 @@ internal sealed class ClientSocket : ScheduledConnection
     private async ValueTask<bool> CheckLogin()
     {
         SetPaused(PauseReasons.Login, true);
-        if (!await _inputs.Deliver(QueuedInput.Of(InputKind.ClientAuth, this)))
+        if (!await _inputs.Deliver(QueuedInput.Of(HostInputKind.LoginCheck, this)))
             return false;
         if (Volatile.Read(ref _resumed) is { } resumed)
             await resumed.Task;
@@ -419,7 +419,7 @@ internal sealed class ClientSocket : ScheduledConnection
         return resumed;
     }
 
-    private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.Tick, this));
+    private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(HostInputKind.SocketDrained, this));
 
     /// <summary>Tells the kernel that a paused client is alive: its pings are not being read, but it is consuming replies.</summary>
     private void OnProgressed()

@@ -159,7 +159,7 @@ internal sealed class BatchRunner : IBatchRunner
                 _memory.Sockets.Count((ClientSocket)input.Client!, input.Length);
                 _scheduler.Received(input.Client!, input.Kind, input.Buffer, input.Length);
                 return;
-            case InputKind.ClientAuth:   // the socket asks whether its client has logged in
+            case HostInputKind.LoginCheck:
                 _memory.Sockets.Watch((ClientSocket)input.Client!);
                 _scheduler.ReportWhenHandled(input.Client!);
                 break;
@@ -186,8 +186,8 @@ internal sealed class BatchRunner : IBatchRunner
                 _peers.Remove((PeerSocket)input.Peer!);
                 Deliver(input.Kind, now, input.Subject, []);
                 break;
-            case InputKind.Tick when input.Client is { } client:
-                _scheduler.Drained(client);
+            case HostInputKind.SocketDrained:
+                _scheduler.Drained(input.Client!);
                 break;
             default:
                 Deliver(input.Kind, now, input.Subject, input.Bytes, input.Outcome);

@@ -1,8 +1,21 @@
 namespace Quorate.Hosts.Tcp;
 
+/// <summary>
+/// The kinds of queued inputs that only the host handles, and that never reach the kernel. Their values lie above the kernel's, so that one
+/// switch dispatches both.
+/// </summary>
+internal static class HostInputKind
+{
+    /// <summary>A socket asks whether the frames that it has delivered have authenticated its client.</summary>
+    public const InputKind LoginCheck = (InputKind)byte.MaxValue;
+
+    /// <summary>A socket has sent its backlog. The client scheduler decides when to tell the kernel.</summary>
+    public const InputKind SocketDrained = (InputKind)(byte.MaxValue - 1);
+}
+
 /// <summary>An input queued for the kernel thread. That thread returns the input's buffer to the pool once it has been processed.</summary>
-/// <param name="Kind">The kind of input.</param>
-/// <param name="Client">The client connection, for the four kinds of input from clients.</param>
+/// <param name="Kind">The kind of input, or a <see cref="HostInputKind"/>.</param>
+/// <param name="Client">The client connection, for inputs from clients.</param>
 /// <param name="Peer">The link, for the three kinds of input from members. Only the layers above the queue know its type.</param>
 /// <param name="Subject">The id of the member, the ticket, or the operator's request.</param>
 /// <param name="Outcome">The outcome of a disk request.</param>

@@ -342,9 +342,9 @@ internal sealed class Liveness(World world) : MemberChecker
     private void TrackElectionTimeout(MemberComputer[] majority, bool hasLeader)
     {
         var claimed = majority.Select(static member => member.Server!.ElectionTimeout).DefaultIfEmpty().Max();
-        var present = claimed < AllowedTimeout ? claimed : AllowedTimeout;
-        if (hasLeader || present > _electionTimeout)
-            _electionTimeout = present;
+        var current = claimed < AllowedTimeout ? claimed : AllowedTimeout;
+        if (hasLeader || current > _electionTimeout)
+            _electionTimeout = current;
     }
 
     private void InspectMember(MemberComputer member, TrueTime now)

@@ -66,7 +66,7 @@ internal sealed class EventDelay(World world) : MemberChecker
         return owners.FirstOrDefault();
     }
 
-    /// <summary>Returns the last zxid that a member applied before the present instant.</summary>
+    /// <summary>Returns the last zxid that a member applied before the current instant.</summary>
     private Zxid AppliedBeforeNow(ServerId member)
     {
         var (at, zxid, before) = _newest.GetValueOrDefault(member);

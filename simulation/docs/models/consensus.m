@@ -165,10 +165,10 @@ end;
 
 -- An ordinary entry repeats the membership. A change waits until the leader has committed an entry of its term.
 function MayAppend(s: Server; m: Membership): boolean; begin
-  alias own: sent[term[s]]; present: own.log[own.length].membership do
+  alias own: sent[term[s]]; current: own.log[own.length].membership do
     return role[s] = leader & own.length < Entries
-      & (m = present
-        | (MayBecome(present, m) & own.commit > 0 & (own.log[own.commit].membership = present | !OneChangeAtATime)));
+      & (m = current
+        | (MayBecome(current, m) & own.commit > 0 & (own.log[own.commit].membership = current | !OneChangeAtATime)));
   end;
 end;
 procedure Append(s: Server; m: Membership); begin

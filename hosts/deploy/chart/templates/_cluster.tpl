@@ -7,7 +7,7 @@ What the cluster has before this Helm command, as JSON:
   restarts     whether this command changes the pods
   mayFound     whether an earlier command has not seen its new ensemble serve
   claims       for the name of each volume claim, whether it may have data
-  volumes      the numbers of the pods, present or former, that have a volume
+  volumes      the numbers of the pods, current or former, that have a volume
   restores     whether the value "restore" has yet to act
 */}}
 {{- define "quorate.cluster" -}}

@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>The body of a heartbeat.</summary>
 /// <param name="Commit">The commit index, but at most the last entry that the follower is known to hold.</param>
-/// <param name="Round">The present confirmation round.</param>
+/// <param name="Round">The current confirmation round.</param>
 /// <param name="WantsResponse">
 /// Whether the follower must respond. It need not if the heartbeat only reports a new commit index or round.
 /// </param>

@@ -16,7 +16,7 @@ internal sealed partial class AdaptiveTimeout(Settings settings)
 
     private TimeSpan Window => WindowTimeouts * settings.ElectionTimeout;
 
-    /// <summary>The present timeout, between the configured one and <see cref="Settings.ElectionTimeoutMax"/>.</summary>
+    /// <summary>The current timeout, between the configured one and <see cref="Settings.ElectionTimeoutMax"/>.</summary>
     public TimeSpan Value { get; private set; } = settings.ElectionTimeout;
 
     /// <summary>Adapts the timeout to the observed gap between two heartbeats, or between two heartbeat responses.</summary>

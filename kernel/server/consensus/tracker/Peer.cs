@@ -8,7 +8,7 @@ internal sealed class Peer(Member member, Settings settings, Limits limits)
 
     public ServerId Id => Member.Id;
 
-    /// <summary>The peer's vote or pre-vote in the present election.</summary>
+    /// <summary>The peer's vote or pre-vote in the current election.</summary>
     public Vote Vote { get; set; }
 
     /// <summary>The time of the peer's last response to this leader.</summary>

@@ -200,14 +200,14 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             if (StateOf(new(id)) is not null)
                 unlinked.Add(new(id));
         var isSelf = member.Id == context.Settings.Id;
-        var present = isSelf ? _raft.Identity : sender with { DiskId = nonMembers.PresentDiskId(member.Id) };
+        var current = isSelf ? _raft.Identity : sender with { DiskId = nonMembers.CurrentDiskId(member.Id) };
         var isConnected = isSelf || context.Links.IsUp(member.Id);
         return new()
         {
             Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
             IsConnected = isConnected,
             SharesDiskIdWith = _raft.Membership.Members.Find(it => HaveOneDiskId(it, member))?.Id,
-            HasOtherDisk = isConnected && member.HasOtherDisk(present),
+            HasOtherDisk = isConnected && member.HasOtherDisk(current),
             HasOtherEnsemble = sender.Ensemble != 0 ? !_raft.Recognizes(member.Id, sender)
                 : leader is not null && sender.DiskId != member.DiskId && bootstrap.HasInitialState(member.Id),
             IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),

@@ -59,9 +59,9 @@ internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable link
     /// <summary>Records that a voter passed the disk probe, if its response belongs to the current round.</summary>
     public void ResponseReceived(ServerId from, in PeerMessage message)
     {
-        var isOfPresentRound = BinaryPrimitives.TryReadUInt64LittleEndian(message.Body, out var round) && round == _round;
+        var isOfCurrentRound = BinaryPrimitives.TryReadUInt64LittleEndian(message.Body, out var round) && round == _round;
         var isVoter = raft.Membership.IsVoter(from) && raft.Membership.Includes(from, message.Sender.DiskId);
-        if (isOfPresentRound && isVoter && !_working.Contains(from))
+        if (isOfCurrentRound && isVoter && !_working.Contains(from))
             _working.Add(from);
     }
 

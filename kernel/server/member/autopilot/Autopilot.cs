@@ -124,13 +124,13 @@ internal sealed class Autopilot(
 
     private void Begin(PlannedChange change)
     {
-        var present = _raft.Membership;
+        var current = _raft.Membership;
         if (!reconfigurer.TryBegin(change.Next.WithReplacementTime(change.Replaced, context.Now.Wall)))
             return;
         _planned = null;
         _hasBegunChange = true;
         if (change.Replaced == default)
-            context.Trace.Log(LogSeverity.Information, 0, $"Autopilot is changing the cluster from {present} to {change.Next}.");
+            context.Trace.Log(LogSeverity.Information, 0, $"Autopilot is changing the cluster from {current} to {change.Next}.");
         else
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"Member {change.Replaced} lost its data. Autopilot is accepting its new disk. Find out what happened to the old one.");

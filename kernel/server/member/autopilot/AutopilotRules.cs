@@ -10,7 +10,7 @@ internal sealed record PlannedChange(Membership Next, ServerId Replaced = defaul
 /// <summary>The rules that decide when the autopilot may replace a disk, or change members and roles. They have no side effects.</summary>
 internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock clock, MemberSurvey survey, Newcomers newcomers)
 {
-    private Membership Present => raft.Membership;
+    private Membership Current => raft.Membership;
 
     /// <summary>
     /// Returns the next membership change that the survey responses show to be needed and safe, or null. Call it only while no membership
@@ -20,7 +20,7 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     public PlannedChange? Plan(Predicate<Member> works)
     {
         if (survey.FindAgreed() is not { } wanted)
-            return PlanReplacement(Present, works);
+            return PlanReplacement(Current, works);
         return PlanReduction(wanted, works) ?? PlanReplacement(wanted, works)
             ?? PlanAddition(wanted, works) ?? PlanPromotion(wanted, works);
     }
@@ -34,17 +34,17 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     }
 
     /// <summary>Returns whether any member reports a link to the given member that may still be using its registered disk.</summary>
-    public bool IsHeardByAny(Member member) => Present.Members.Exists(other => survey.ResponseOf(other)?.IsLinkedWith(member.Id) == true);
+    public bool IsHeardByAny(Member member) => Current.Members.Exists(other => survey.ResponseOf(other)?.IsLinkedWith(member.Id) == true);
 
     private PlannedChange? PlanReplacement(Membership wanted, Predicate<Member> works)
     {
         // Replace no disk while a member is still waiting for its disk id to be recorded. Members that the members file omits are exempt:
         // an empty server cannot start unless the file lists it, so they may never get a disk id.
-        var awaitsDiskId = Present.Members.Exists(member => member.DiskId == 0 && wanted.Find(member.Id) is not null);
-        if (awaitsDiskId || Present.Members.Find(IsReplaceable) is not { } lost)
+        var awaitsDiskId = Current.Members.Exists(member => member.DiskId == 0 && wanted.Find(member.Id) is not null);
+        if (awaitsDiskId || Current.Members.Find(IsReplaceable) is not { } lost)
             return null;
         var renewed = lost with { DiskId = 0, Replacements = lost.Replacements with { Count = lost.Replacements.Count + 1 } };
-        var next = Reconfiguration.Apply(Present, joining: [new(renewed, Present.IsObserver(lost.Id))], leaving: []);
+        var next = Reconfiguration.Apply(Current, joining: [new(renewed, Current.IsObserver(lost.Id))], leaving: []);
         return next is not null && HasBothMajorities(next, works) ? new(next, lost.Id) : null;
     }
 
@@ -75,13 +75,13 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
 
     private PlannedChange? PlanPromotion(Membership wanted, Predicate<Member> works)
     {
-        var ready = new MembershipDifference(Present, wanted).Promoted.FindAll(member => works(member) && survey.Wants(member, wanted));
+        var ready = new MembershipDifference(Current, wanted).Promoted.FindAll(member => works(member) && survey.Wants(member, wanted));
         return PlanGrowth(ready.ConvertAll(static member => new ServerSpec(member, IsObserver: false)), works);
     }
 
     private PlannedChange? PlanGrowth(List<ServerSpec> joining, Predicate<Member> works)
     {
-        if (joining.Count == 0 || Reconfiguration.Apply(Present, joining, leaving: []) is not { } next)
+        if (joining.Count == 0 || Reconfiguration.Apply(Current, joining, leaving: []) is not { } next)
             return null;
         return HasBothMajorities(next, works) ? new(next) : null;
     }
@@ -90,11 +90,11 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     private PlannedChange? PlanReduction(Membership wanted, Predicate<Member> works)
     {
         // Add and promote replacements first, so that the voter count never drops below both the old and the desired count.
-        var difference = new MembershipDifference(Present, wanted);
+        var difference = new MembershipDifference(Current, wanted);
         var awaitsSuccessors = difference.Joining.Count > 0 || difference.Promoted.Count > 0;
         var demoted = difference.Demoted.ConvertAll(static member => new ServerSpec(member, IsObserver: true));
         var leaving = difference.Leaving;
-        if (awaitsSuccessors || demoted.Count + leaving.Count == 0 || Reconfiguration.Apply(Present, demoted, leaving) is not { } next)
+        if (awaitsSuccessors || demoted.Count + leaving.Count == 0 || Reconfiguration.Apply(Current, demoted, leaving) is not { } next)
             return null;
 
         // A majority of the remaining voters must have the new members file, or they would add the removed members back.
@@ -110,5 +110,5 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
         return next.SpareVoters(voter => works(voter) && (voter.Id == candidate.Id || response.IsLinkedWith(voter.Id))) >= 0;
     }
 
-    private bool HasBothMajorities(Membership next, Predicate<Member> works) => Present.EnterJoint(next).SpareVoters(works) >= 0;
+    private bool HasBothMajorities(Membership next, Predicate<Member> works) => Current.EnterJoint(next).SpareVoters(works) >= 0;
 }

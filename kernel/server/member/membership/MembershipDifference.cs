@@ -3,22 +3,22 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>The differences between the current membership and the desired one. Disk ids are not compared.</summary>
-internal sealed class MembershipDifference(Membership present, Membership wanted)
+internal sealed class MembershipDifference(Membership current, Membership wanted)
 {
     /// <summary>The desired servers that are not members yet.</summary>
-    public List<Member> Joining => wanted.Members.FindAll(line => present.Find(line.Id) is null);
+    public List<Member> Joining => wanted.Members.FindAll(line => current.Find(line.Id) is null);
 
     /// <summary>The current members that the desired membership omits.</summary>
-    public List<Member> Leaving => present.Members.FindAll(member => wanted.Find(member.Id) is null);
+    public List<Member> Leaving => current.Members.FindAll(member => wanted.Find(member.Id) is null);
 
     /// <summary>The observers that are to be voters.</summary>
-    public List<Member> Promoted => present.Observers.FindAll(member => wanted.IsVoter(member.Id));
+    public List<Member> Promoted => current.Observers.FindAll(member => wanted.IsVoter(member.Id));
 
     /// <summary>The voters that are to be observers.</summary>
-    public List<Member> Demoted => present.Voters.FindAll(member => wanted.IsObserver(member.Id));
+    public List<Member> Demoted => current.Voters.FindAll(member => wanted.IsObserver(member.Id));
 
     /// <summary>The members whose desired addresses differ. An address that is missing on either side is ignored.</summary>
-    public List<Member> Moved => present.Members.FindAll(member => wanted.Find(member.Id) is { } line
+    public List<Member> Moved => current.Members.FindAll(member => wanted.Find(member.Id) is { } line
         && (Differ(member.PeerAddress, line.PeerAddress) || Differ(member.ClientAddress, line.ClientAddress)));
 
     /// <summary>The number of differences.</summary>

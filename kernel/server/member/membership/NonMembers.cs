@@ -52,7 +52,7 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
     /// Returns the disk id of a server that was heard from recently; otherwise 0. The link to a crashed machine stays up for a while, and
     /// its server may come back with an empty disk and a new disk id.
     /// </summary>
-    public ulong PresentDiskId(ServerId id) =>
+    public ulong CurrentDiskId(ServerId id) =>
         clock.Now.Instant - _heardAt[id.Value] <= 2 * raft.ElectionTimeout ? _diskIds[id.Value] : 0;
 
     /// <summary>Requests the confirmation round that <see cref="DiskIdSinceChange"/> needs, unless it is under way.</summary>
@@ -67,7 +67,7 @@ internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, L
     /// reported an empty disk or answered a new confirmation round. Any other frame may have been sent just before the operator wiped the
     /// disk.
     /// </summary>
-    public ulong DiskIdSinceChange(ServerId id) => _hasRunSinceChange[id.Value] ? PresentDiskId(id) : 0;
+    public ulong DiskIdSinceChange(ServerId id) => _hasRunSinceChange[id.Value] ? CurrentDiskId(id) : 0;
 
     /// <summary>
     /// Starts replicating to connected non-members. Does nothing during a membership change, because an uncommitted removal can be rolled

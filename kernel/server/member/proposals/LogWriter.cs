@@ -55,7 +55,7 @@ internal sealed partial class LogWriter(ServerContext context, ProposalForwarder
     /// With forceSync=no, reports entries to Raft as flushed without waiting for the disk, unless too many bytes are unflushed or the
     /// server is stopping. The entries are handed to the journal first, because once reported they may be applied and evicted from memory.
     /// </summary>
-    public void CountUnflushed()
+    public void ReportUnflushedAsFlushed()
     {
         if (context.Settings.FlushBeforeReply)
             return;

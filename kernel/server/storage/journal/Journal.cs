@@ -137,7 +137,7 @@ internal sealed partial class Journal
     /// <param name="index">The index after the last one.</param>
     /// <param name="term">The term of the entry.</param>
     /// <param name="time">The leader's time stamp.</param>
-    /// <param name="commit">The present commit index.</param>
+    /// <param name="commit">The current commit index.</param>
     /// <param name="chain">The chain value after the entry.</param>
     /// <param name="body">The body of the entry, which is copied.</param>
     public void Append(LogIndex index, Term term, WallTime time, LogIndex commit, ulong chain, ReadOnlySpan<byte> body)

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Storage;
 internal ref struct JournalPortion(JournalReader? reader, ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
-    private JournalEntry _present;
+    private JournalEntry _current;
 
     /// <summary>Returns the next entry and its body, or false if the read buffer holds no further complete, valid entry.</summary>
     public bool TryNext(out JournalEntry entry, out ReadOnlySpan<byte> body)
@@ -19,14 +19,14 @@ internal ref struct JournalPortion(JournalReader? reader, ReadOnlySpan<byte> byt
         body = default;
         if (reader is null)
             return false;
-        if (_present.Index != LogIndex.Zero)
-            _rest = _rest[reader.Pass(_present, _rest.Length)..];
-        if (reader.CheckRecord(_rest, out _present) != RecordCheck.Whole)
+        if (_current.Index != LogIndex.Zero)
+            _rest = _rest[reader.Pass(_current, _rest.Length)..];
+        if (reader.CheckRecord(_rest, out _current) != RecordCheck.Whole)
         {
-            _present = default;
+            _current = default;
             return false;
         }
-        entry = _present;
+        entry = _current;
         body = _rest.Slice(JournalRecord.HeaderBytes, entry.BodyLength);
         return true;
     }

@@ -82,7 +82,8 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
 /// 2. Hours later, its sector goes bad and the member restarts.
 /// 3. No mark covers entry 10, so recovery drops it as a torn write. The member may now vote for a candidate that lacks it.
 /// A mark is therefore written when the journal goes idle (docs/design.md#torn-tail-or-corruption). It must cover only completed flushes,
-/// or an ordinary torn write would look like corruption.
+/// or an ordinary torn write would look like corruption. That leaves one exception: if the member crashes before the mark is flushed,
+/// corruption in its last batch still looks like a torn write (docs/design/storage.md#fault-model).
 /// <para>
 /// Losing the newest segment file would also leave a shorter log that looks intact, so a mark names each segment before it gets a record.
 /// Recovery writes the first mark before the superblock counts a start, so it detects the loss of this file too

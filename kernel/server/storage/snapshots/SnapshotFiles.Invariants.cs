@@ -13,7 +13,7 @@ internal sealed partial class SnapshotFiles
             Invariant.Holds(BytesOf(number) > 0);
         foreach (var number in _unwanted)
             Invariant.Holds(_pinned.Contains(number));
-        for (var i = 0; i < _present.Count; i++)
-            Invariant.Holds(_present[i].Number < _next && _present.IndexOf(_present[i]) == i);
+        for (var i = 0; i < _existing.Count; i++)
+            Invariant.Holds(_existing[i].Number < _next && _existing.IndexOf(_existing[i]) == i);
     }
 }

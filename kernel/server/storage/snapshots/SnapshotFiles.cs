@@ -7,12 +7,12 @@ internal readonly record struct SnapshotSpan(ulong Number, long Bytes);
 /// Tracks the snapshot files on disk. Deletes a file once the superblock no longer refers to it and nothing is reading it.
 /// </summary>
 /// <param name="tickets">Issues the tickets.</param>
-/// <param name="present">The existing snapshots.</param>
+/// <param name="existing">The existing snapshots.</param>
 /// <param name="next">The next unused snapshot number.</param>
-internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpan> present, ulong next)
+internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpan> existing, ulong next)
 {
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.Snapshot);
-    private readonly List<SnapshotSpan> _present = new(present);
+    private readonly List<SnapshotSpan> _existing = new(existing);
     private readonly List<ulong> _pinned = [];     // numbers of the snapshots being read, with one element per reader
     private readonly List<ulong> _unwanted = [];   // snapshots to delete when their last reader has finished
     private ulong _next = next;
@@ -23,7 +23,7 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
         get
         {
             var bytes = 0L;
-            foreach (var snapshot in _present)
+            foreach (var snapshot in _existing)
                 bytes += snapshot.Bytes;
             return bytes;
         }
@@ -32,12 +32,12 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
     /// <summary>Returns the number for a new snapshot.</summary>
     public ulong Begin() => _next++;
 
-    public void Add(ulong number, long bytes) => _present.Add(new(number, bytes));
+    public void Add(ulong number, long bytes) => _existing.Add(new(number, bytes));
 
     /// <summary>Returns the size of a snapshot in bytes; 0 if it does not exist.</summary>
     public long BytesOf(ulong number)
     {
-        foreach (var snapshot in _present)
+        foreach (var snapshot in _existing)
             if (snapshot.Number == number)
                 return snapshot.Bytes;
         return 0;
@@ -64,9 +64,9 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
     /// </summary>
     public void KeepOnly(SuperblockState durable, Effects effects)
     {
-        for (var i = _present.Count - 1; i >= 0; i--)
+        for (var i = _existing.Count - 1; i >= 0; i--)
         {
-            var number = _present[i].Number;
+            var number = _existing[i].Number;
             if (durable.Keeps(number))
                 continue;
             if (!_pinned.Contains(number))
@@ -84,7 +84,7 @@ internal sealed partial class SnapshotFiles(DiskTickets tickets, IEnumerable<Sna
     {
         Invariant.Holds(!_pinned.Contains(number));
         _disk.Drop(effects, new(DiskFileKind.Snapshot, number));
-        _present.RemoveAll(snapshot => snapshot.Number == number);
+        _existing.RemoveAll(snapshot => snapshot.Number == number);
         _unwanted.Remove(number);
     }
 }

@@ -57,7 +57,7 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
     /// <summary>The offset in <see cref="Chunks"/> of the chunk that is being filled.</summary>
     protected int ChunkStart { get; set; }
 
-    protected Span<byte> PresentChunk => Chunks[new(ChunkStart, Chunks.Length - ChunkStart)];
+    protected Span<byte> CurrentChunk => Chunks[new(ChunkStart, Chunks.Length - ChunkStart)];
 
     /// <summary>Submits all completed chunks to the disk in a single write.</summary>
     public void Submit(Effects effects)
@@ -68,7 +68,7 @@ internal abstract partial class SnapshotOutput(int bytesInFlightLimit, DiskTicke
         // Also flush every 4 MiB. One large flush at the end would stall the journal if it shares the disk.
         if (Progress == SnapshotProgress.Flushing || Bytes >> 22 > _offset >> 22)
             _disk.Flush(effects, _file);
-        var rest = Progress == SnapshotProgress.Flushing ? [] : PresentChunk;
+        var rest = Progress == SnapshotProgress.Flushing ? [] : CurrentChunk;
         rest.CopyTo(Chunks[new(0, rest.Length)]);
         Chunks.CutTo(rest.Length);
         (_offset, ChunkStart) = (Bytes, 0);

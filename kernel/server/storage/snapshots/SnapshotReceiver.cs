@@ -41,7 +41,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     private int _corrupted;
 
     /// <summary>The offset in the snapshot file of the next byte expected from the sender.</summary>
-    public long Wanted => Bytes + PresentChunk.Length;
+    public long Wanted => Bytes + CurrentChunk.Length;
 
     /// <summary>Begins to receive a snapshot.</summary>
     /// <param name="pointer">The snapshot's local file number, and its log position as announced by the sender.</param>
@@ -77,7 +77,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     private bool TakeChunk(out string? problem, out bool isFinal)
     {
         (problem, isFinal) = (null, false);
-        var bytes = PresentChunk;
+        var bytes = CurrentChunk;
         if (bytes.Length < SnapshotChunk.HeaderBytes)
             return false;
         var condition = SnapshotChunk.Read(bytes, out var chunk);

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>Writes content records in chunks to a snapshot file. One snapshot at a time.</summary>
 /// <remarks>
-/// Records are written directly into the present chunk. Call <see cref="SnapshotOutput.Submit"/> at the end of each batch of inputs.
+/// Records are written directly into the current chunk. Call <see cref="SnapshotOutput.Submit"/> at the end of each batch of inputs.
 /// Records are accepted even if <see cref="SnapshotOutput.IsFull"/> asks the caller to wait, since some cannot be delayed.
 /// </remarks>
 internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets)
@@ -27,7 +27,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     public Span<byte> Record(int length)
     {
         Invariant.Holds(Progress == SnapshotProgress.Writing);
-        var payload = PresentChunk.Length - SnapshotChunk.HeaderBytes;
+        var payload = CurrentChunk.Length - SnapshotChunk.HeaderBytes;
         if (payload > 0 && payload + sizeof(int) + length > SnapshotChunk.FullBytes)
             CloseChunk(SnapshotChunkKind.Content);
         var record = Chunks[Chunks.Reserve(sizeof(int) + length)];
@@ -39,7 +39,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     public void End(ReadOnlySpan<byte> trailer)
     {
         Invariant.Holds(Progress == SnapshotProgress.Writing);
-        if (PresentChunk.Length > SnapshotChunk.HeaderBytes)
+        if (CurrentChunk.Length > SnapshotChunk.HeaderBytes)
             CloseChunk(SnapshotChunkKind.Content);
         Chunks.Append(trailer);
         CloseChunk(SnapshotChunkKind.Trailer);
@@ -49,9 +49,9 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     private void CloseChunk(SnapshotChunkKind kind)
     {
         Invariant.Holds(Progress == SnapshotProgress.Writing);
-        var payload = PresentChunk[SnapshotChunk.HeaderBytes..];
+        var payload = CurrentChunk[SnapshotChunk.HeaderBytes..];
         var chunk = new SnapshotChunk(kind, Pointer.Number, _number++, payload.Length, Crc32C.Of(payload));
-        chunk.Write(PresentChunk[..SnapshotChunk.HeaderBytes]);
+        chunk.Write(CurrentChunk[..SnapshotChunk.HeaderBytes]);
         ChunkStart = Chunks.Length;
         Chunks.Reserve(SnapshotChunk.HeaderBytes);
     }

@@ -16,10 +16,10 @@ public class TouchReportsTests
     [Fact]
     public void A_touch_report_omits_a_closed_connection_whose_session_moved_to_a_new_connection()
     {
-        var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
+        var (former, current) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
         former.MarkGone();
-        _reports.Heard(present);
+        _reports.Heard(current);
         Assert.Equal(5u, Assert.Single(SendReport()).Attachment);
     }
 
@@ -45,17 +45,17 @@ public class TouchReportsTests
     [Fact]
     public void A_reply_to_a_touch_report_applies_only_to_the_connection_that_was_reported()
     {
-        var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
+        var (former, current) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
         _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         former.MarkGone();
-        _reports.Heard(present);
+        _reports.Heard(current);
         _reports.Write(_bytes, round: 2, atMost: 10, Instant.Origin);
-        Assert.Equal((true, false), (_reports.IsReported(former), _reports.IsReported(present)));
+        Assert.Equal((true, false), (_reports.IsReported(former), _reports.IsReported(current)));
         _reports.Answered(isComplete: true);
-        Assert.True(_reports.IsReported(present));
+        Assert.True(_reports.IsReported(current));
         _reports.Answered(isComplete: true);
-        Assert.False(_reports.IsReported(present));
+        Assert.False(_reports.IsReported(current));
     }
 
     [Theory]
@@ -64,10 +64,10 @@ public class TouchReportsTests
     public void Two_incarnations_of_a_member_use_different_touch_report_numbers(ulong diskId, uint starts)
     {
         var former = new TouchReports(new(1, 1), IsReplaced);
-        var present = new TouchReports(new(diskId, starts), IsReplaced);
+        var current = new TouchReports(new(diskId, starts), IsReplaced);
         former.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
-        present.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
-        Assert.NotEqual(former.Number, present.Number);
+        current.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
+        Assert.NotEqual(former.Number, current.Number);
     }
 
     private void HearFromClosingConnection()

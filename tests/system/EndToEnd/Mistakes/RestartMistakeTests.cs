@@ -337,9 +337,9 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task A_replaced_member_restarted_on_its_old_disk_does_not_serve_until_its_new_disk_is_mounted()
     {
         await _operator[3].Stop();
-        var (present, former) = (_operator[3].Data, _operator[3].Files["former"]);
-        Directory.Move(present, former);
-        Directory.CreateDirectory(present);
+        var (current, former) = (_operator[3].Data, _operator[3].Files["former"]);
+        Directory.Move(current, former);
+        Directory.CreateDirectory(current);
         _operator[3].MyId = "3";
         await _operator[3].Empty();
         await _operator[3].Start();

@@ -77,14 +77,14 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     /// </summary>
     public SpecMembership? NextMembership(ConsensusState state, int id)
     {
-        if (state[id] is not { IsEstablished: true, HasCommittedMembership: true, Membership: var present })
+        if (state[id] is not { IsEstablished: true, HasCommittedMembership: true, Membership: var current })
             return null;
-        var wiped = present.Incoming.Ids.FirstOrDefault(voter => present.DiskIds[voter] != state[voter].DiskId);
+        var wiped = current.Incoming.Ids.FirstOrDefault(voter => current.DiskIds[voter] != state[voter].DiskId);
         if (wiped == 0)
-            return present.Incoming == Goal ? null : present with { Incoming = Goal, Outgoing = present.Incoming };
-        return present.DiskIds[wiped] == 0
-            ? present with { DiskIds = present.DiskIds.With(wiped, state[wiped].DiskId) }
-            : present with { DiskIds = present.DiskIds.With(wiped, 0), Outgoing = present.Incoming };
+            return current.Incoming == Goal ? null : current with { Incoming = Goal, Outgoing = current.Incoming };
+        return current.DiskIds[wiped] == 0
+            ? current with { DiskIds = current.DiskIds.With(wiped, state[wiped].DiskId) }
+            : current with { DiskIds = current.DiskIds.With(wiped, 0), Outgoing = current.Incoming };
     }
 
     private ConsensusState Start()

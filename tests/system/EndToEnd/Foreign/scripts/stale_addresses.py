@@ -12,7 +12,7 @@ import threading
 import time
 
 QUORATE = sys.argv[1:]
-PRESENT, FORMER = "127.0.3.1", "127.0.3.2"
+CURRENT, FORMER = "127.0.3.1", "127.0.3.2"
 servers = {}
 
 
@@ -54,9 +54,9 @@ proxies = [socket.create_server(("::1", port), family=socket.AF_INET6) for port 
 for proxy in proxies:
     threading.Thread(target=hang_up, args=[proxy], daemon=True).start()
 try:
-    start("one", 1, [PRESENT, FORMER])
-    start("two", 2, [PRESENT, FORMER])
-    start("three", 3, [PRESENT])
+    start("one", 1, [CURRENT, FORMER])
+    start("two", 2, [CURRENT, FORMER])
+    start("three", 3, [CURRENT])
     wait_for("problems  none")
     for proxy in proxies:
         proxy.shutdown(socket.SHUT_RDWR)
@@ -65,7 +65,7 @@ try:
     # While the real member restarts, its peers connect to the empty server instead.
     stop("three")
     wait_for("other-disk|member-misplaced")
-    start("three", 3, [PRESENT])
+    start("three", 3, [CURRENT])
     wait_for("member-misplaced")
     stop("empty")
     wait_for("problems  none")
