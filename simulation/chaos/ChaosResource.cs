@@ -72,7 +72,9 @@ public class ChaosResource
     /// action because it has seen a newer token.
     /// </summary>
     /// <param name="token">The fencing token: the czxid of the znode that makes the program the leader or lock holder.</param>
-    /// <param name="mayAct">Whether the program believes it is allowed to act.</param>
+    /// <param name="mayAct">
+    /// Whether the program believes it is allowed to act. If its machine acquired a lease with this token, that lease must be valid too.
+    /// </param>
     /// <param name="what">A description for reports.</param>
     public bool Act(long token, bool mayAct = true, string what = "")
     {
@@ -98,7 +100,9 @@ public class ChaosResource
     /// <see cref="NeverTwoActors"/> uses the send time, and <see cref="NeverAcceptsOlder"/> uses the arrival time.
     /// </summary>
     /// <param name="token">The sender's fencing token.</param>
-    /// <param name="mayAct">Whether the program believes it is allowed to act.</param>
+    /// <param name="mayAct">
+    /// Whether the program believes it is allowed to act. If its machine acquired a lease with this token, that lease must be valid too.
+    /// </param>
     /// <param name="what">A description for reports.</param>
     /// <param name="delay">
     /// The delivery delay. The default is random: usually milliseconds, but sometimes up to 30 seconds, which exceeds a typical session
@@ -148,7 +152,7 @@ public class ChaosResource
     /// Records that the calling program is sending a request now, noting whether the lease that the given fencing token came from is still
     /// valid.
     /// </summary>
-    internal TimedAct Begin(long? token, string what) => Begin(token, MayAct(token), what, isDelayed: true);
+    internal TimedAct Begin(long? token, string what) => Begin(token, mayAct: true, what, isDelayed: true);
 
     /// <summary>Checks mutual exclusion at the time when an action is sent.</summary>
     internal void CheckSender(TimedAct act)
@@ -188,7 +192,7 @@ public class ChaosResource
         var reply = ReplyToCaller();
         var cancelling = cancellationToken.Register(
             () => _run.Deliver(TimeSpan.Zero, () => reply(() => answer.TrySetCanceled(cancellationToken))));
-        Dispatch(token, MayAct(token), what, delay: null, accepted =>
+        Dispatch(token, mayAct: true, what, delay: null, accepted =>
         {
             cancelling.Dispose();
             try
@@ -234,11 +238,13 @@ public class ChaosResource
     {
         if (_run.WorldThread is { IsOver: true } or { Current.Running.IsOver: true })
             throw new InvalidOperationException($"The process or the world that acts on {Name} has ended.");
-        History.Add(new(Name, _run.CurrentProgram, token, mayAct, what, _run.Now, isDelayed));
+        History.Add(new(Name, _run.CurrentProgram, token, mayAct && !HasLeaseEnded(token), what, _run.Now, isDelayed));
         return History[^1];
     }
 
-    private bool MayAct(long? token) => _run.WorldThread.Current?.Leases.FindLast(lease => lease.Token == token)?.MayAct ?? true;
+    /// <summary>Returns whether the calling machine acquired a lease with the given token, and that lease has ended.</summary>
+    private bool HasLeaseEnded(long? token) =>
+        _run.WorldThread.Current?.Leases.FindLast(lease => lease.Token == token) is { MayAct: false };
 
     private void Record(Act act)
     {

@@ -256,6 +256,17 @@ internal sealed class ChaosRun : IEventTarget
             throw new InvalidOperationException($"{what} before the first Storm or Calm.");
     }
 
+    /// <summary>Throws if the simulation has not started, because a requirement would then pass without being checked.</summary>
+    public void RequireStarted()
+    {
+        if (_world is not null)
+            return;
+        if (_period is not null)
+            throw NotAwaited(_period);
+        throw new InvalidOperationException(
+            "world.Require checks only once, and nothing has run yet. Call it after a Storm or a Calm, or use world.RequireAlways.");
+    }
+
     /// <summary>Excludes the given type from the scan for nondeterministic calls.</summary>
     public void Trust(Type type)
     {

@@ -14,6 +14,8 @@ public sealed class ChaosWebService : ChaosResource
     internal ChaosWebService(ChaosRun run, string name, Func<HttpRequestMessage, string, HttpResponseMessage>? respond, bool comparesTokens)
         : base(run, name, comparesTokens) => _respond = respond;
 
+    internal bool HasHandler => _respond is not null;
+
     /// <summary>
     /// Creates a client that sends all requests to this service through a <see cref="FencingTokenHandler"/>. It has no timeout, because
     /// <see cref="HttpClient.Timeout"/> uses real time.

@@ -34,17 +34,20 @@ public sealed class ChaosWorld
     /// <param name="name">The name of the resource.</param>
     /// <param name="comparesTokens">
     /// Whether the resource rejects tokens older than the newest it has seen. Many real resources cannot do this;
-    /// <see cref="ChaosResource.NeverAcceptsOlder"/> shows the consequences. Applies only to the first call for a given name.
+    /// <see cref="ChaosResource.NeverAcceptsOlder"/> shows the consequences. The first call for a given name decides.
     /// </param>
+    /// <exception cref="ArgumentException">
+    /// <paramref name="comparesTokens"/> is <see langword="false"/>, but the resource already exists and compares tokens.
+    /// </exception>
     public ChaosResource Resource(string name, bool comparesTokens = true) =>
-        _run.ResourceOf(name, () => new ChaosResource(_run, name, comparesTokens));
+        ResourceOf(name, comparesTokens, () => new ChaosResource(_run, name, comparesTokens));
 
     /// <summary>
     /// Returns the simulated database with the specified name, creating it if necessary. Its transactions are guarded by fencing tokens.
     /// </summary>
     /// <inheritdoc cref="Resource"/>
     public ChaosDatabase Database(string name, bool comparesTokens = true) =>
-        _run.ResourceOf(name, () => new ChaosDatabase(_run, name, comparesTokens));
+        ResourceOf(name, comparesTokens, () => new ChaosDatabase(_run, name, comparesTokens));
 
     /// <summary>Returns the fenced web service with the specified name, creating it if necessary.</summary>
     /// <param name="name">The name of the service.</param>
@@ -52,9 +55,17 @@ public sealed class ChaosWorld
     /// A handler that receives each accepted request and its body as UTF-8 text. The default responds with 200.
     /// </param>
     /// <param name="comparesTokens">Whether the service rejects tokens older than the newest it has seen.</param>
+    /// <exception cref="ArgumentException">
+    /// The service already exists, and lacks a handler or compares tokens, contrary to the arguments.
+    /// </exception>
     public ChaosWebService WebService(
-        string name, Func<HttpRequestMessage, string, HttpResponseMessage>? respond = null, bool comparesTokens = true) =>
-        _run.ResourceOf(name, () => new ChaosWebService(_run, name, respond, comparesTokens));
+        string name, Func<HttpRequestMessage, string, HttpResponseMessage>? respond = null, bool comparesTokens = true)
+    {
+        var service = ResourceOf(name, comparesTokens, () => new ChaosWebService(_run, name, respond, comparesTokens));
+        if (respond is not null && !service.HasHandler)
+            throw new ArgumentException($"{name} already exists without a handler. Pass it in the first call.", nameof(respond));
+        return service;
+    }
 
     /// <summary>
     /// Excludes a type from the scan for uses of real time, randomness and hash codes, such as DateTime.UtcNow or Guid.NewGuid. Use this
@@ -81,9 +92,11 @@ public sealed class ChaosWorld
     public ValueTask CalmAsync(TimeSpan duration) => new(_run.PassTime(Faults.None, duration));
 
     /// <summary>Fails the run if a requirement does not hold.</summary>
+    /// <exception cref="InvalidOperationException">The simulation has not started, so there is nothing to check yet.</exception>
     public void Require(params IReadOnlyList<Requirement> requirements)
     {
         ArgumentNullException.ThrowIfNull(requirements);
+        _run.RequireStarted();
         _run.Require(requirements);
     }
 
@@ -95,5 +108,18 @@ public sealed class ChaosWorld
     {
         ArgumentNullException.ThrowIfNull(invariants);
         _run.Invariants.AddRange(invariants);
+        // After the last period, no later check would follow.
+        _run.CheckInvariants(after: null);
+    }
+
+    private T ResourceOf<T>(string name, bool comparesTokens, Func<T> create)
+        where T : ChaosResource
+    {
+        var resource = _run.ResourceOf(name, create);
+        // Ignoring the argument would make NeverAcceptsOlder hold whatever the programs do.
+        if (!comparesTokens && resource.Fenced.ComparesTokens)
+            throw new ArgumentException(
+                $"{name} already exists and compares tokens. Pass comparesTokens: false in the first call.", nameof(comparesTokens));
+        return resource;
     }
 }
