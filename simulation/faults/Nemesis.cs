@@ -356,7 +356,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         if (fault.Kind == FaultKind.Slow && isOn)
             world.Counts.Fired(FaultClass.SlowDisk);
         if (fault.Kind == FaultKind.Slow)
-            disk.Slowness = Math.Max(1, amount);
+            disk.SetSlowness(Math.Max(1, amount));
         else if (fault.Kind == FaultKind.Full)
             disk.IsFull = isOn;
         else if (fault.Kind == FaultKind.FailWrites)

@@ -23,7 +23,33 @@ internal sealed class SimDisk(
 {
     private const int FileEntryBytes = 17;
 
-    private readonly record struct Request(EffectKind Kind, DiskTicket Ticket, DiskPlace Place, PooledBytes Bytes);
+    private readonly record struct Request(EffectKind Kind, DiskTicket Ticket, DiskPlace Place, PooledBytes Bytes)
+    {
+        public Schedule Schedule { get; init; }
+
+        /// <summary>When the request completes: at the end of its schedule, but not before earlier requests on its file.</summary>
+        public TrueTime Due { get; init; }
+    }
+
+    /// <summary>The time that a request takes by itself.</summary>
+    /// <param name="Begin">When the disk begins the work.</param>
+    /// <param name="Work">The duration of the work, including the slowdown.</param>
+    /// <param name="Slowness">The factor of the slowdown.</param>
+    /// <param name="Stall">The random stall that follows the work. It is not slowed down.</param>
+    private readonly record struct Schedule(TrueTime Begin, TimeSpan Work, int Slowness, TimeSpan Stall)
+    {
+        public TrueTime End => Begin + Work + Stall;
+
+        /// <summary>Returns the schedule if the remaining work is slowed down by at most the given factor.</summary>
+        public Schedule SpeedUp(TrueTime now, int slowness)
+        {
+            var from = TrueTime.Later(now, Begin);
+            var remaining = Begin + Work - from;
+            if (slowness >= Slowness || remaining <= TimeSpan.Zero)
+                return this;
+            return new(from, new(remaining.Ticks / Slowness * slowness), slowness, Stall);
+        }
+    }
 
     private readonly Dictionary<DiskFile, SimFile> _byName = [];
     private (DiskFile Name, byte[] Bytes)[] _copy = [];
@@ -40,9 +66,7 @@ internal sealed class SimDisk(
     private bool _hasFailedChange, _wasReverted;
     private readonly Dictionary<DiskFileKind, TrueTime> _hangsUntil = [];
     private TrueTime _stalledUntil, _lastStallEnd;
-
-    /// <summary>The factor by which all requests are slower.</summary>
-    public int Slowness { get; set; } = 1;
+    private int _slowness = 1;
 
     /// <summary>
     /// Whether the disk plan's random stalls still occur. They continue through the calm phase, and stop in the healed phase.
@@ -92,7 +116,7 @@ internal sealed class SimDisk(
 
     /// <summary>Whether the disk works at full speed and without errors.</summary>
     public bool IsHealthy =>
-        Slowness == 1 && _lastStallEnd <= events.Now && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
+        _slowness == 1 && _lastStallEnd <= events.Now && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
 
     /// <summary>The highest latency of any request that was issued while the disk was healthy.</summary>
     public TimeSpan LongestRequest { get; private set; }
@@ -119,6 +143,33 @@ internal sealed class SimDisk(
     /// </summary>
     public void AwaitFlush(FaultCue cue, DiskFileKind kind, Func<bool> then) => _awaited.Add((cue, kind, then));
 
+    /// <summary>
+    /// Sets the factor by which new requests are slower. If the disk becomes faster, the requests in flight do their remaining work at the
+    /// new speed, so that a fault does not outlast its end.
+    /// </summary>
+    public void SetSlowness(int slowness)
+    {
+        var isFaster = slowness < _slowness;
+        _slowness = slowness;
+        if (!isFaster)
+            return;
+        // Keyed by name, because requests can be queued on a file that has just been deleted.
+        var busyUntil = new Dictionary<DiskFile, TrueTime>();
+        foreach (var (number, request) in _open.OrderBy(static open => open.Key).ToList())
+        {
+            var schedule = request.Schedule.SpeedUp(events.Now, slowness);
+            var due = TrueTime.Later(schedule.End, events.Now);
+            if (request.Kind != EffectKind.DiskList)
+                busyUntil[request.Place.File] = due = TrueTime.Later(due, busyUntil.GetValueOrDefault(request.Place.File));
+            _open[number] = request with { Schedule = schedule, Due = TrueTime.Earlier(due, request.Due) };
+            if (due < request.Due)
+                events.Add(due, this, 0, number);
+        }
+        // This also frees the files that were busy with slow requests of a process that has exited.
+        foreach (var file in _files)
+            file.BusyUntil = busyUntil.GetValueOrDefault(file.Name);
+    }
+
     /// <summary>Holds back all new flushes until the given time.</summary>
     public void StallUntil(TrueTime end)
     {
@@ -141,7 +192,8 @@ internal sealed class SimDisk(
         var begin = request.Kind == EffectKind.DiskFlush ? TrueTime.Later(events.Now + after, _stalledUntil) : events.Now + after;
         if (request.Kind != EffectKind.DiskList && _hangsUntil.TryGetValue(request.Place.File.Kind, out var hangEnd))
             begin = TrueTime.Later(begin, hangEnd);
-        var at = begin + Duration(request);
+        var schedule = DrawSchedule(request, begin);
+        var at = schedule.End;
         if (request.Kind != EffectKind.DiskList)
         {
             // Create a missing file now, so that BusyUntil can keep its requests in order. The server cannot tell, because an empty file is
@@ -150,7 +202,7 @@ internal sealed class SimDisk(
             file.BusyUntil = at = TrueTime.Later(at, file.BusyUntil);
         }
         LongestRequest = new(Math.Max(LongestRequest.Ticks, IsHealthy ? (at - events.Now).Ticks : 0));
-        _open.Add(_requests, new(request.Kind, request.Ticket, request.Place, pool.Copy(bytes)));
+        _open.Add(_requests, new(request.Kind, request.Ticket, request.Place, pool.Copy(bytes)) { Schedule = schedule, Due = at });
         events.Add(at, this, 0, _requests++);
     }
 
@@ -158,7 +210,7 @@ internal sealed class SimDisk(
     public void HandleEvent(int what, ulong subject, PooledBytes bytes)
     {
         if (!_open.Remove(subject, out var request))
-            return;   // the process that issued the request has exited
+            return;   // the request has completed sooner, or the process that issued it has exited
         if (request.Kind == EffectKind.DiskFlush && TriggerCue(FaultCue.Before, request.Place.File.Kind))
         {
             pool.Return(request.Bytes);
@@ -296,21 +348,18 @@ internal sealed class SimDisk(
 
     public bool Has(DiskFile name) => Find(name) is { Length: > 0 };
 
-    private TimeSpan Duration(in Effect request)
+    private Schedule DrawSchedule(in Effect request, TrueTime begin)
     {
         var span = (request.Kind == EffectKind.DiskFlush ? plan.Flush : plan.Access) + _timing.Exponential(plan.Tail)
             + new TimeSpan(request.Place.Length * TimeSpan.TicksPerSecond / plan.BytesPerSecond);
-        span = new(span.Ticks * Slowness);
+        var stall = TimeSpan.Zero;
         if (HasRandomStalls && _timing.Happens(plan.Stalls))
         {
-            // The stall is added after the Slowness factor has been applied. If it were multiplied too, a stall that begins in the storm
-            // phase could outlast the calm phase.
             counts.Fired(FaultClass.DiskStall);
-            var stall = _timing.Exponential(plan.Stall);
-            span += stall;
+            stall = _timing.Exponential(plan.Stall);
             owner.DiskStalls(stall);
         }
-        return span;
+        return new(begin, new(span.Ticks * _slowness), _slowness, stall);
     }
 
     private DiskOutcome Perform(in Request request, out PooledBytes found)

@@ -92,6 +92,53 @@ public class SimDiskTests
         Assert.Equal(Enumerable.Range(1, 100).Select(static ticket => (ulong)ticket), bench.Done.Select(static done => done.Ticket.Value));
     }
 
+    /// <summary>The write takes 10 ms at full speed, and so 10 s on the slow disk.</summary>
+    [Theory]
+    [InlineData(1, 5), InlineData(100, 500)]
+    public void A_write_does_its_remaining_work_at_the_new_speed_when_the_disk_gets_faster(int slowness, int remainingMilliseconds)
+    {
+        var bench = new DiskHarness(1, new() { Access = default, Flush = default, Tail = default, Stalls = 0, BytesPerSecond = 100_000 });
+        bench.Disk.SetSlowness(1000);
+        bench.Write(File, 0, Filled(1000, 1));
+        bench.Flush(File);
+        bench.Pass(5000);
+        bench.Disk.SetSlowness(slowness);
+        bench.Flush(File);
+        bench.Pass(remainingMilliseconds - 1);
+        Assert.Empty(bench.Done);
+        bench.Pass(1);
+        Assert.Equal([1UL, 2, 3], bench.Done.Select(static done => done.Ticket.Value));
+        bench.Settle();
+        Assert.Equal(3, bench.Done.Count);
+    }
+
+    [Fact]
+    public void A_slow_write_of_a_killed_process_does_not_block_its_file_after_the_fault()
+    {
+        var bench = new DiskHarness(1, new() { Stalls = 0, BytesPerSecond = 100_000 });
+        bench.Disk.SetSlowness(1000);
+        bench.Write(File, 0, Filled(1000, 1));
+        bench.Disk.Kill();
+        bench.Disk.SetSlowness(1);
+        bench.Flush(File);
+        bench.Pass(100);
+        Assert.Single(bench.Done);
+    }
+
+    [Fact]
+    public void The_end_of_a_slowdown_does_not_end_a_stall()
+    {
+        var bench = new DiskHarness(1, new() { Stalls = 0, Flush = TimeSpan.FromMilliseconds(10) });
+        bench.Disk.SetSlowness(1000);
+        bench.Disk.StallUntil(TrueTime.Start + TimeSpan.FromSeconds(1));
+        bench.Flush(File);
+        bench.Disk.SetSlowness(1);
+        bench.Pass(1000);
+        Assert.Empty(bench.Done);
+        bench.Pass(100);
+        Assert.Single(bench.Done);
+    }
+
     [Fact]
     public void A_full_disk_accepts_writes_that_do_not_grow_a_file()
     {
@@ -183,10 +230,10 @@ public class SimDiskTests
         private readonly Effects _effects = new();
         private ulong _tickets;
 
-        public DiskHarness(ulong seed)
+        public DiskHarness(ulong seed, DiskPlan? plan = null)
         {
             var corruption = new DiskCorruption(_events, Counts, new(seed, "corruption"));
-            Disk = new(_events, _pool, new(), Counts, corruption, new(seed, "timing"), new(seed, "fate"), this);
+            Disk = new(_events, _pool, plan ?? new(), Counts, corruption, new(seed, "timing"), new(seed, "fate"), this);
         }
 
         public SimDisk Disk { get; }
@@ -218,6 +265,14 @@ public class SimDiskTests
         public void Settle()
         {
             while (_events.Next(_events.Now + TimeSpan.FromSeconds(100)))
+            {
+            }
+        }
+
+        public void Pass(int milliseconds)
+        {
+            var end = _events.Now + TimeSpan.FromMilliseconds(milliseconds);
+            while (_events.Next(end))
             {
             }
         }
