@@ -230,8 +230,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             case FaultKind.Rate:
                 world.Counts.Fired(FaultClass.ClockRate);
                 lasting.FormerDrifts.Add(computer.Clock.Drift);
-                computer.Clock.SetDrift(world.Now, fault.Amount);
-                computer.ClockChanged();
+                SetDrift(computer, fault.Amount);
                 break;
             case FaultKind.Reset:
                 foreach (var link in (computer as ClientComputer)?.Links ?? world.Network.Clients.Where(link => link.Member == computer))
@@ -350,6 +349,13 @@ internal sealed class Nemesis(World world) : IEventTarget
         }
     }
 
+    private void SetDrift(Computer computer, int drift)
+    {
+        computer.Clock.SetDrift(world.Now, drift);
+        world.FastestClock.SetDrift(world.Now, world.Members.Max(static member => member.Clock.Drift));
+        computer.ClockChanged();
+    }
+
     private void SwitchDisk(Fault fault, SimDisk disk, bool isOn)
     {
         var amount = isOn ? fault.Amount : 0;
@@ -375,8 +381,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         switch (lasting.Fault.Kind)
         {
             case FaultKind.Rate:
-                computer.Clock.SetDrift(world.Now, lasting.FormerDrifts[position]);
-                computer.ClockChanged();
+                SetDrift(computer, lasting.FormerDrifts[position]);
                 break;
             case FaultKind.Lookup:
                 computer.LookupTime -= TimeSpan.FromMilliseconds(lasting.Fault.Amount);

@@ -176,6 +176,12 @@ internal sealed record Scenario
     public bool IsWithinBound =>
         Drift <= AssumedDrift && Faults.All(fault => fault.Kind != FaultKind.Rate || Math.Abs(fault.Amount) <= AssumedDrift);
 
+    /// <summary>
+    /// Whether the run checks that a holder stops before the next one starts. That requires clocks within the drift bound, and that no
+    /// client deletes another's lock znode, because a holder always learns of such a deletion late.
+    /// </summary>
+    public bool ChecksStaleHolders => IsWithinBound && !HasEvictions;
+
     /// <summary>Whether clients contend for locks or leadership.</summary>
     public bool HasQueues => Clients.Any(static client => LockWorkload.Of(client.Workload) is not null);
 
@@ -266,6 +272,8 @@ internal sealed record Scenario
             return problem;
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
             return "drift and reckoned must be from 0 to 999999ppm";
+        if (Faults.Any(static fault => fault is { Kind: FaultKind.Rate, Amount: <= -1_000_000 or >= 1_000_000 }))
+            return "a rate must be from -999999ppm to 999999ppm";
         if (Slowdown < 1 || BatchInputs < 1 || Clients.Any(static it => it.NameCount < 1)
             || Links.Select(static link => link.Plan).Append(Network).Any(static it => it.BytesPerSecond < 1) || Disk.BytesPerSecond < 1)
             return "inputs, names, slowdown and bandwidth must be at least 1";

@@ -3,8 +3,8 @@ namespace Quorate.Simulation.Checking;
 /// <summary>The cluster's settings, and the queries of its state, that the history checkers need.</summary>
 /// <param name="Now">Returns the true time.</param>
 /// <param name="ReadsAreLinearizable">Whether all reads are linearizable, as if each followed a sync.</param>
-/// <param name="DriftPartsPerMillion">The maximum clock drift in parts per million.</param>
-internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreLinearizable, int DriftPartsPerMillion)
+/// <param name="FastestClock">The bound on how fast the members' clocks run.</param>
+internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreLinearizable, FastestClock FastestClock)
 {
     /// <summary>Returns <see cref="QuorumHealth.LedTime"/>.</summary>
     public Func<TimeSpan> LedTime { get; init; } = static () => TimeSpan.Zero;
@@ -32,9 +32,6 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
 
     /// <summary>See <see cref="TouchReportRule.HasReportedAsMajoritySince"/>.</summary>
     public Func<ServerId, TrueTime, bool> HasReportedAsMajoritySince { get; init; } = static (_, _) => false;
-
-    /// <summary>Returns how much true time passes while the fastest clock within the drift bound advances by the given span.</summary>
-    public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));
 }
 
 /// <summary>All checkers of client histories, with their shared committed history.</summary>

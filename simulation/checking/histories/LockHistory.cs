@@ -60,10 +60,7 @@ internal sealed class LockHistory : IEventTarget
     /// <summary>The number of lock holders' actions that the protected resources rejected.</summary>
     public long Refusals { get; private set; }
 
-    /// <summary>
-    /// The lock checkers that apply to this scenario. Fencing token order is always checked. The stale leader check runs only if clocks
-    /// stay within the drift bound and no client deletes another's lock znode, because a holder always learns of such a deletion late.
-    /// </summary>
+    /// <summary>The lock checkers that apply to this scenario. Fencing token order is always checked.</summary>
     public IEnumerable<Checker> ActiveCheckers
     {
         get
@@ -74,7 +71,7 @@ internal sealed class LockHistory : IEventTarget
             foreach (var resource in _resources.Values)
             {
                 yield return resource.TokenOrder;
-                if (_world.Scenario.IsWithinBound && !_world.Scenario.HasEvictions)
+                if (_world.Scenario.ChecksStaleHolders)
                     yield return resource.StaleMaster;
             }
         }

@@ -2,8 +2,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// Checks that sessions expire neither too early nor too late.
-/// A session must not expire before its client's fence: the send time of the newest confirmed request plus the timeout, less the possible
-/// clock drift. Nor may a leader expire it after a ping reached any member in time, or while a touch waits in the leader's inbox.
+/// A session must not expire before its client's fence: the send time of the newest confirmed request plus the timeout, as measured by the
+/// <see cref="FastestClock"/>. Nor may a leader expire it after a ping reached any member in time, or while a touch waits in its inbox.
 /// A session must expire after one timeout of silence under a stable leader, or three across leader changes. While a member keeps clients
 /// waiting, expiry must be postponed by three further timeouts, but no more.
 /// </summary>
@@ -29,6 +29,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// </summary>
     private const int LeadershipMin = 75;
 
+    /// <summary>A timeout on the members' clocks. Its end is computed on demand, because their rates can change while it runs.</summary>
+    private readonly record struct Countdown(TrueTime Start, TimeSpan Length);
+
     private sealed class TrackedSession(SessionId id)
     {
         public SessionId Id => id;
@@ -39,12 +42,12 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public TimeSpan SilentFrom { get; set; }
         // The LedTime at which the leader last had a reason to restart the session's expiry timer.
         public TimeSpan TimerFrom { get; set; }
-        public TrueTime Fence { get; set; }
+        public Countdown Fence { get; set; }
         // For each leader, the inbox position of the last touch that arrived before the session's fence.
         public Dictionary<ServerId, long> TouchPositions { get; } = [];
-        // The last ping that arrived before the fence: its connection, until when it keeps the session alive, and which leaders must honor
+        // The last ping that arrived before the fence: its connection, how long it keeps the session alive, and which leaders must honor
         // it.
-        public (ConnectionId Connection, TrueTime Until, Predicate<ServerId>? Binds) Ping { get; set; }
+        public (ConnectionId Connection, Countdown KeepsAlive, Predicate<ServerId>? Binds) Ping { get; set; }
         public TrueTime? TimedOut { get; set; }     // when a leader last decided to expire the session
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
@@ -102,7 +105,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// </summary>
     public void TouchArrived(SessionId session, ServerId leader, long position)
     {
-        if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
+        if (_sessions.TryGetValue(session, out var watched) && rules.Now() < EndOf(watched.Fence))
             watched.TouchPositions[leader] = position;
     }
 
@@ -115,8 +118,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// <param name="binds">Returns whether the given leader must have known of the ping when it expired the session.</param>
     public void PingArrived(ClientLink link, Func<TrueTime> reachesLeader, Predicate<ServerId> binds)
     {
-        if (_sessions.TryGetValue(link.Session, out var watched) && watched.Fence is var fence && rules.Now() < fence)
-            watched.Ping = (link.Id, rules.Now() + rules.AtFastestClock(watched.Granted), it => reachesLeader() < fence && binds(it));
+        if (_sessions.TryGetValue(link.Session, out var watched) && watched.Fence is var fence && rules.Now() < EndOf(fence))
+            watched.Ping = (link.Id, new(rules.Now(), watched.Granted), it => reachesLeader() < EndOf(fence) && binds(it));
     }
 
     /// <summary>
@@ -143,7 +146,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         watched.TimedOut = rules.Now();
         if (watched.TouchPositions.GetValueOrDefault(leader, -1) >= position)
             Report($"Member {leader} closes session {session}, although a touch that came in time waits in its inbox.");
-        if (rules.Now() < watched.Ping.Until && watched.Ping.Binds!(leader))
+        if (rules.Now() < EndOf(watched.Ping.KeepsAlive) && watched.Ping.Binds!(leader))
             Report($"Member {leader} closes session {session}, although its ping had arrived in time.");
     }
 
@@ -161,9 +164,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     {
         // Skip the check if this leader was elected at or after the client's fence: an earlier leader may already have postponed the expiry
         // as often as is allowed.
-        if (!_sessions.TryGetValue(session, out var watched) || electedAt >= watched.Fence)
+        if (!_sessions.TryGetValue(session, out var watched) || electedAt >= EndOf(watched.Fence))
             return;
-        if (rules.Now() < watched.Fence + rules.AtFastestClock(PostponedTimeouts * watched.Granted))
+        if (rules.Now() < rules.FastestClock.After(EndOf(watched.Fence), PostponedTimeouts * watched.Granted))
             Report($"Member {leader} closes session {session}, although a member keeps clients waiting.");
     }
 
@@ -185,7 +188,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         if (!_sessions.TryGetValue(seen.Session, out var watched))
             return;
         _sessionOfClient[seen.Client] = watched;
-        (watched.Fence, watched.Granted, watched.Ping) = (seen.Asked + rules.AtFastestClock(seen.Timeout), seen.Timeout, default);
+        (watched.Fence, watched.Granted, watched.Ping) = (new(seen.Asked, seen.Timeout), seen.Timeout, default);
     }
 
     /// <summary>
@@ -206,11 +209,13 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         if (!confirms || operation.Answer is null || !_sessions.TryGetValue(operation.Session, out var watched)
             || !_timeouts.TryGetValue((operation.Client, operation.Connection), out var timeout))
             return;
-        var fence = operation.Sent + rules.AtFastestClock(timeout);
+        var countdown = new Countdown(operation.Sent, timeout);
+        var fence = EndOf(countdown);
         if (watched.Expired < fence)
             Report($"{operation}, sent at {operation.Sent}, was confirmed, but session {operation.Session} was expired at " +
                 $"{watched.Expired}, before {fence}.");
-        watched.Fence = TrueTime.Later(watched.Fence, fence);
+        if (fence > EndOf(watched.Fence))
+            watched.Fence = countdown;
     }
 
     /// <inheritdoc/>
@@ -246,8 +251,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                 if (entry.Kind == CommandKind.CloseSession)
                     break;
                 closed.Expired = rules.Now();
-                if (closed.Expired < closed.Fence)
-                    Report($"Session {entry.Session} was expired at {closed.Expired}; it had to live until {closed.Fence}.");
+                if (closed.Expired < EndOf(closed.Fence))
+                    Report($"Session {entry.Session} was expired at {closed.Expired}; it had to live until {EndOf(closed.Fence)}.");
                 if (rules.ThrottledSince(entry.Session) is { } kept && (closed.TimedOut ?? closed.Expired) - kept > rules.TouchTime)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; since {kept} a server has not read " +
                         "from its connection, so it had to keep the session alive.");
@@ -255,6 +260,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                 break;
         }
     }
+
+    private TrueTime EndOf(Countdown countdown) => rules.FastestClock.After(countdown.Start, countdown.Length);
 
     private void Restart(TrackedSession watched, bool endsSilence) =>
         (watched.TimerFrom, watched.SilentFrom) = (rules.LedTime(), endsSilence ? rules.LedTime() : watched.SilentFrom);

@@ -41,7 +41,7 @@ internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
     public override void Returned(Operation operation)
     {
         if (operation is { Request.Op: OpCode.Ping or OpCode.Sync, Answer.Error: ErrorCode.Ok, IsLocal: false }
-            && _silences.TryGetValue(operation.Session, out var silence) && rules.Now() - operation.Sent < rules.AtFastestClock(silence))
+            && _silences.TryGetValue(operation.Session, out var silence) && rules.Now() < rules.FastestClock.After(operation.Sent, silence))
             Report($"{operation}, sent at {operation.Sent}, was confirmed, but the log says that session {operation.Session} "
                 + $"has been silent for {ScenarioValueText.Span(silence)}.");
     }

@@ -116,9 +116,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     public TimeSpan UnreadForMax => 3 * Timeout;
 
     /// <summary>
-    /// Whether the server may consider the client frozen, because <see cref="UnreadForMax"/> has elapsed on a clock with the maximum drift.
+    /// Whether the server may consider the client frozen, because <see cref="UnreadForMax"/> has elapsed on the fastest member's clock.
     /// </summary>
-    public bool MaySeemFrozen => UnreadFor * (1 + world.Scenario.Drift / 1e6) > UnreadForMax;
+    public bool MaySeemFrozen => world.Now > world.FastestClock.After(world.Now + -UnreadFor, UnreadForMax);
 
     /// <summary>
     /// Since when the server has had to keep this session alive: the start of throttling, or the time at which a seemingly frozen client

@@ -163,6 +163,7 @@ public class ScenarioTextTests
     [InlineData("client 1 session=0s", "the session timeout of client 1")]
     [InlineData("client 1 session=99999999s", "the session timeout of client 1")]
     [InlineData("disk access=-1s", "line 1: access must not be negative"), InlineData("reckoned -1ppm", "drift and reckoned must be")]
+    [InlineData("at 4s rate 1 for 1s 1000000ppm", "a rate must be"), InlineData("at 4s rate 1 for 1s -1000000ppm", "a rate must be")]
     [InlineData("client 1\nat 4s restore 1", "a restore loses writes, which the probe workload reports")]
     [InlineData("client 2", "line 1: clients must be numbered in order: expected client 1")]
     [InlineData("at 1s explode 1", "line 1: 'explode' is not a fault. Possible values: pause, kill, crash")]

@@ -13,6 +13,27 @@ public class TimeTests
         from drift in Gen.Int[-100_000, 100_000]
         select new DriftingClock(new(begin), new(1_700_000_000_000), drift);
 
+    [Theory]
+    [InlineData("2", 1000), InlineData("leader", 1000), InlineData("c1", 1500)]
+    public void Only_a_members_clock_speeds_up_the_fastest_clock_and_only_during_the_fault(string target, int milliseconds)
+    {
+        var world = new World(ScenarioText.Parse($"""
+            drift 0ppm
+            client 1 workload=writer think=500ms
+            warm-up 4s
+            storm 3s
+            at 4s rate {target} for 2s 500000ppm
+            """));
+        Assert.Null(world.Run().Violation);
+        Assert.Equal([1500, milliseconds, 1500], [TimeoutFrom(2), TimeoutFrom(4), TimeoutFrom(6)]);
+
+        double TimeoutFrom(int second)
+        {
+            var start = TrueTime.Start + TimeSpan.FromSeconds(second);
+            return (world.FastestClock.After(start, TimeSpan.FromMilliseconds(1500)) - start).TotalMilliseconds;
+        }
+    }
+
     [Fact]
     public void A_monotonic_clock_never_goes_back() =>
         Gen.Select(GenClock, Gen.Select(Gen.Long[0, 10_000_000], Gen.Int[-100_000, 100_000], Gen.Int[0, 2]).Array[1, 50])

@@ -38,7 +38,7 @@ internal sealed class CheckedServer : ITrace
     public CheckedServer(ulong seed, Corruption lie = Corruption.None, int after = 0)
     {
         _expiry = new(_committedHistory,
-            new(() => Now, ReadsAreLinearizable: true, DriftPartsPerMillion: 0));
+            new(() => Now, ReadsAreLinearizable: true, FastestClock: new(bound: 0)));
         _checkers =
         [
             new Durability(_committedHistory), new ZxidReplay(_committedHistory, readsAreLinearizable: true, ServiceRules.Default),

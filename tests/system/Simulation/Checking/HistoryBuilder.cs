@@ -20,7 +20,7 @@ internal sealed class HistoryBuilder
 
     public HistoryBuilder(bool readsAreLinearizable = false)
     {
-        HistoryCheckers = new(new(() => Now, readsAreLinearizable, DriftPartsPerMillion: 0)
+        HistoryCheckers = new(new(() => Now, readsAreLinearizable, FastestClock)
         {
             LedTime = () => Now - TrueTime.Start - Unled,
             // Allow sessions to expire up to 2.5 s late. That is stricter than any simulated run, which allows at least 3 s, but covers the
@@ -33,6 +33,8 @@ internal sealed class HistoryBuilder
     }
 
     public HistoryCheckers HistoryCheckers { get; }
+
+    public FastestClock FastestClock { get; } = new(bound: 0);
 
     /// <summary>When the servers stopped reading from all connections, or null if they are reading.</summary>
     public TrueTime? ThrottledSince { get; set; }

@@ -60,6 +60,23 @@ public class SessionExpiryTests
         Assert.NotNull(_builder.Finding<SessionExpiry>());
     }
 
+    /// <summary>From 1 s to 2 s after the write, a member's clock drifts. At 50 %, it gains 500 ms on the timeout of 4 s.</summary>
+    [Theory]
+    [InlineData(500_000, 3510, false), InlineData(500_000, 3490, true)]
+    [InlineData(-500_000, 4000, false), InlineData(-500_000, 3990, true)]
+    public void A_session_may_expire_early_only_by_the_time_that_a_members_clock_has_gained(int drift, int expiresAfter, bool isReported)
+    {
+        var a = _builder.AddClient(1);
+        a.Write(Create("/e", flags: 1));
+        _builder.Pass(1000);
+        _builder.FastestClock.SetDrift(_builder.Now, drift);
+        _builder.Pass(1000);
+        _builder.FastestClock.SetDrift(_builder.Now, 0);
+        _builder.Pass(expiresAfter - 2000);
+        _builder.Expire(a);
+        Assert.Equal(isReported, _builder.Finding<SessionExpiry>() is not null);
+    }
+
     [Fact]
     public void AnyIsDead_is_true_while_a_session_has_timed_out_but_is_not_yet_closed()
     {
