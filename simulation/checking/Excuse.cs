@@ -21,8 +21,8 @@ internal sealed record ExcuseReason(string Explanation, double RecordedShare)
     public bool IsTooFrequent(ulong excused, ulong runs) => excused > 5 + 4 * RecordedShare * runs;
 
     private static string BeyondSurvival(string write) => $"""
-        The injected faults exceeded what any cluster can survive: they left no reachable copy of {write}.
-        The cluster was therefore allowed to stay unavailable. Safety was still checked.
+        This is expected now and then, and is not a bug. The injected faults exceeded what any cluster can survive:
+        they left no reachable copy of {write}, so recovery was not required. Safety was still checked.
         """;
 }
 

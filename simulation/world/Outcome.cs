@@ -26,5 +26,10 @@ internal sealed record Outcome(
 
     public UsefulWork UsefulWork { get; init; }
 
+    /// <summary>Whether clients acquired locks while faults were injected, and stale holders would have been reported.</summary>
+    public bool HasTestedLocks => UsefulWork.Acquisitions > 0 && HasHadFault && Scenario.ChecksStaleHolders;
+
+    private bool HasHadFault => Scenario.Faults.Count > IneffectiveFaults.Count;
+
     public static Outcome Of(Scenario scenario) => new World(scenario).Run();
 }

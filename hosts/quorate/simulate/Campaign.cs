@@ -46,7 +46,11 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     public ILookup<ExcuseReason, ulong> ExcusedSeeds =>
         _excused.OrderBy(static run => run.Seed).ToLookup(static run => run.Reason, static run => run.Seed);
 
-    public bool HasAcquiredLocks { get; private set; }
+    /// <summary>Whether <see cref="Outcome.HasTestedLocks"/> is true for any run.</summary>
+    public bool HasTestedLocks { get; private set; }
+
+    /// <summary>The number of runs whose clocks drift more than clients assume.</summary>
+    public ulong RunsBeyondDriftBound { get; private set; }
 
     /// <summary>Whether the campaign, across all shards, has too few seeds for meaningful coverage figures.</summary>
     public bool IsShort => (plan.Minutes is null ? plan.Count : Done * plan.Shard.Of) < LongCampaignSeeds;
@@ -95,7 +99,9 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                     _excused.Add((excuse.Reason, seed));
                 if (world == WorldKinds.Ordinary)
                     OrdinaryWork.Add(outcome.UsefulWork);
-                HasAcquiredLocks |= outcome.UsefulWork.Acquisitions > 0;
+                HasTestedLocks |= outcome.HasTestedLocks;
+                if (!scenario.IsWithinBound)
+                    RunsBeyondDriftBound++;
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
                 if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))

@@ -1,4 +1,5 @@
 using Quorate.Simulation;
+using Quorate.Simulation.Checking;
 
 namespace Quorate.Cli;
 
@@ -54,38 +55,56 @@ internal static class SimulateReport
 
     public static void WriteSuccess(Outcome outcome)
     {
+        var isWithinBound = outcome.Scenario.IsWithinBound;
         if (outcome.Excuse is null)
-            WriteProperties(includesLocks: outcome is { UsefulWork.Acquisitions: > 0, LeaseOverlaps: 0 });
+            WriteProperties(isWithinBound, hasAlwaysRecovered: true, outcome.HasTestedLocks);
+        if (!isWithinBound)
+            WriteDrift("In this run");
         Console.WriteLine(Passed);
     }
 
     public static void WriteSuccess(Campaign campaign)
     {
+        var isWithinBound = campaign.RunsBeyondDriftBound == 0;
         if (campaign.IsShort)
         {
-            WriteProperties(campaign.HasAcquiredLocks);
-            foreach (var seeds in campaign.ExcusedSeeds)
-                Console.Out.WriteLines($"One check did not apply to seed {string.Join(", ", seeds)}:\n{seeds.Key.Explanation}");
+            var excused = campaign.ExcusedSeeds;
+            var hasAlwaysRecovered = excused.All(static seeds => seeds.Key == ExcuseReason.LongSearch);
+            WriteProperties(isWithinBound, hasAlwaysRecovered, campaign.HasTestedLocks);
+            foreach (var seeds in excused)
+                WriteLabeled("Expected: ", $"One check did not apply to seed {string.Join(", ", seeds)}.\n{seeds.Key.Explanation}");
         }
+        if (!isWithinBound)
+            WriteDrift($"In {campaign.RunsBeyondDriftBound:N0} of {campaign.Done:N0} runs, by design");
         Console.WriteLine(Passed);
     }
 
     /// <summary>
     /// Prints a summary of the properties that the simulator checked. They are described in simulation/README.md#what-it-checks.
     /// </summary>
-    private static void WriteProperties(bool includesLocks)
+    private static void WriteProperties(bool isWithinBound, bool hasAlwaysRecovered, bool includesLocks)
     {
-        Console.Out.WriteLines("""
+        // Beyond the drift bound, a session can expire while its client still relies on it.
+        var expiry = isWithinBound ? "No session expired early" : "Sessions lasted their timeout on the servers' clocks";
+        var recovery = hasAlwaysRecovered ? "after the faults ended" : "from all faults that a cluster can survive";
+        Console.Out.WriteLines($"""
             These properties held:
               consensus    Each term had at most one Raft leader, and all members applied the same log.
               durability   Every acknowledged write was in that log.
               consistency  Writes were linearizable, and replies and watch events matched a model of ZooKeeper.
-              sessions     No session expired early, and no ephemeral znode outlived its session.
-              liveness     The cluster recovered after the faults ended.
+              sessions     {expiry}, and no ephemeral znode outlived its session.
+              liveness     The cluster recovered {recovery}.
             """);
         if (includesLocks)
             Console.WriteLine("  locks        A holder that was cut off stopped before the next started, given bounded clock drift.");
     }
+
+    /// <summary>Names the checks that are off if <see cref="Scenario.IsWithinBound"/> is false.</summary>
+    private static void WriteDrift(string runs) => WriteLabeled("Not checked: ", $"""
+        {runs}, the clocks drift more than clients assume.
+        A lease can then outlast its session, and two holders can overlap. The checks for that were off:
+        LockExclusion, StaleMaster and part of ApiLeases. Fencing tokens were still checked.
+        """);
 
     /// <summary>
     /// Prints a long campaign's coverage: which faults fired, which worlds ran, and how many runs were excused from a check. These figures

@@ -23,6 +23,15 @@ public sealed partial class CommandTests : IDisposable
         expect elections 100
         """;
 
+    private const string Contenders = """
+        client 1 workload=contender think=40ms session=4s
+        client 2 workload=contender think=40ms session=4s
+        storm 12s
+
+        """;
+
+    private const string HolderIsCutOff = "at 5s cut holder | others for 8s\n";
+
     private readonly TempFolder _folder = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -143,8 +152,41 @@ public sealed partial class CommandTests : IDisposable
             at 6s crash 1,2 for 300ms lose
             """));
         Assert.True(code == 0, output + errors);
+        Assert.Contains("This is expected now and then, and is not a bug.", output, StringComparison.Ordinal);
         Assert.Contains("exceeded what any cluster can survive", output, StringComparison.Ordinal);
         Assert.Contains("Safety was still checked.", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("at 3s rate holder for 12s -400000ppm\n"), InlineData("at 3s rate 1,2,3 for 12s 500000ppm\n")]
+    public async Task A_run_beyond_the_drift_bound_names_the_checks_that_were_off(string rate)
+    {
+        var (code, output, errors) = await Simulate("--replay", _folder.Write("skewed.scenario", Contenders + rate + HolderIsCutOff));
+        Assert.True(code == 0, output + errors);
+        Assert.Matches("(?s)Not checked: .*clocks drift more than clients assume.*LockExclusion, StaleMaster", output);
+        Assert.DoesNotMatch("No session expired early|\n  locks ", output);
+    }
+
+    [Fact]
+    public async Task A_campaign_counts_its_runs_beyond_the_drift_bound()
+    {
+        var seed = Enumerable.Range(1, 1000).First(static seed => !WorldKinds.Ordinary.Expand((ulong)seed, 1).IsWithinBound);
+        var (code, output, errors) = await Simulate("--world", "ordinary", "--seed", $"{seed}", "--seeds", "2", "--members", "1");
+        Assert.True(code == 0, output + errors);
+        Assert.Matches("Not checked: In [12] of 2 runs, by design, the clocks drift", output);
+        Assert.DoesNotContain("No session expired early", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(HolderIsCutOff, true), InlineData("", false)]
+    [InlineData("client 3 workload=evictor\n" + HolderIsCutOff, false)]
+    public async Task The_summary_lists_locks_only_if_they_were_checked_under_faults(string lines, bool listsLocks)
+    {
+        var (code, output, errors) = await Simulate("--replay", _folder.Write("locks.scenario", Contenders + lines));
+        Assert.True(code == 0, output + errors);
+        Assert.Equal(listsLocks, output.Contains("\n  locks ", StringComparison.Ordinal));
+        Assert.Contains("No session expired early", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("Not checked", output, StringComparison.Ordinal);
     }
 
     [Fact]
