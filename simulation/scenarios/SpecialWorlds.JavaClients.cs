@@ -9,7 +9,8 @@ internal static partial class SpecialWorlds
 {
     /// <summary>
     /// Has Java clients poll a follower whose reports of session activity (touch reports) are never confirmed by the leader. The follower
-    /// must disconnect these clients before the leader can expire their sessions.
+    /// must disconnect these clients before the leader can expire their sessions. One seed in six has no outage, and there the
+    /// clients' reads must keep all sessions alive.
     /// </summary>
     public static Scenario WithUnheardFollower(Scenario scenario)
     {
@@ -21,12 +22,14 @@ internal static partial class SpecialWorlds
         if (chance.Below(2) == 0)
             // The follower repeatedly loses and regains contact with the leader.
             faults.Add(Parse("at 4s cut leader -> follower for 1100ms every 1500ms"));
+        var hasOutage = scenario.Choice("swarm heard follower").Below(6) > 0;
         return scenario with
         {
             Storm = TimeSpan.FromSeconds(10),
             Network = new() { Datagrams = true },
             Clients = [.. Enumerable.Range(1, 4 * scenario.Members).Select(Poller)],
-            Faults = faults,
+            Faults = hasOutage ? faults : [],
+            Expectations = hasOutage ? [] : [new(ScenarioValueText.Name(RunEvent.Expirations), 0, 0)],
         };
 
         ClientPlan Poller(int number) => new()

@@ -129,6 +129,9 @@ internal enum Bug
     [Planted("S-67", 3, "Followers do not report active sessions to the leader.")]
     TouchesNotForwarded,
 
+    [Planted("S-67", 3, "A read at a follower does not renew its session. Pings and writes still do.")]
+    FollowerReadsDoNotRenew,
+
     [Planted(
         "Touches at append", 1, "The leader's own entries, such as the end of a session, wait for room in the log like client writes.")]
     HousekeepingWaitsForRoom,
