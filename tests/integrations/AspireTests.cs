@@ -31,6 +31,8 @@ public sealed class AspireTests
         application.AddQuorateClient("quorate");
         using (var app = application.Build())
             await (await app.Services.GetRequiredService<QuorateConnection>().Lock("/a").AcquireAsync(null, Cancel)).DisposeAsync();
+        var (_, config, _) = await QuorateProcess.Run(Cancel, "get", "/zookeeper/config", "--server", servers);
+        Assert.Contains(":participant\nserver.2=", config, StringComparison.Ordinal);
 
         await Execute("quorate-1", KnownResourceCommands.StopCommand);
         await Execute("quorate-2", KnownResourceCommands.StopCommand);

@@ -85,10 +85,14 @@ function roleOf(member) {
   }
 }
 
+// Server lines usually have no client address, so prefer the ports that the member itself reports.
+const clientsAt = member =>
+  [member.host?.clients, member.host?.secureClients].filter(Boolean).join(', ').replaceAll('*', '0.0.0.0') || member.clientAddress || null;
+
 const members = status => card('Members', `as seen by member ${status.id}`, table(
   ['ID', 'Role', 'Client address', 'Peer address', 'Lag.number', 'Clients.number', 'Disk.number', 'Free.number'],
   status.members.map(member => [
-    tag('strong', member.id), roleOf(member), member.clientAddress || member.host?.clients, member.peerAddress || null, number(member.lag),
+    tag('strong', member.id), roleOf(member), clientsAt(member), member.peerAddress || null, number(member.lag),
     number(member.connections), bytes(member.diskBytes), bytes(member.host?.freeBytes)]),
   'This server has not joined a cluster yet.', 'stacked'));
 

@@ -77,6 +77,9 @@ public static class QuorateResourceBuilder
     {
         var folder = context.ExecutionContext.Services.GetRequiredKeyedService<EnsembleFolder>(ensemble.Name);
         context.EnvironmentVariables["QUORATE_DATA_DIR"] = folder.CreateDataDir(ownIndex + 1);
+        context.EnvironmentVariables["QUORATE_CLIENT_PORT_ADDRESS"] = Loopback;
+        context.EnvironmentVariables["QUORATE_CLIENT_PORT"] =
+            ReferenceExpression.Create($"{ensemble.Members[ownIndex].GetEndpoint(ClientEndpoint).Property(EndpointProperty.Port)}");
         // Use a peer secret only on Linux, because it requires TLS between the members, which is tested only there. Going without it
         // elsewhere is acceptable, since the members listen only on loopback.
         if (OperatingSystem.IsLinux())
@@ -84,11 +87,9 @@ public static class QuorateResourceBuilder
         foreach (var (index, member) in ensemble.Members.Index())
         {
             var peer = member.GetEndpoint(PeerEndpoint).Property(EndpointProperty.Port);
-            var client = member.GetEndpoint(ClientEndpoint).Property(EndpointProperty.Port);
             // ZooKeeper's server.N syntax requires an election port. Quorate never opens that port, so a placeholder is enough.
             var election = (index + 1).ToString(CultureInfo.InvariantCulture);
-            context.EnvironmentVariables[$"QUORATE_SERVER_{index + 1}"] =
-                ReferenceExpression.Create($"{Loopback}:{peer}:{election};{Loopback}:{client}");
+            context.EnvironmentVariables[$"QUORATE_SERVER_{index + 1}"] = ReferenceExpression.Create($"{Loopback}:{peer}:{election}");
         }
     }
 }

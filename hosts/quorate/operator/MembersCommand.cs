@@ -8,12 +8,8 @@ internal static class MembersCommand
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
 
-    /// <summary>
-    /// The warning for a server line without a client port. It suggests quoting the line, because a shell treats the semicolon before the
-    /// client port as the end of the command.
-    /// </summary>
-    private const string AddressesHidden = "That line has no client port, so /zookeeper/config no longer lists any client addresses. "
-        + "To list them again, repeat the command with ;CLIENTPORT, and quote the line.";
+    /// <summary>The notice for a server line without a client port, in a cluster whose lines all had one.</summary>
+    private const string AddressesHidden = "That line has no client port, so /zookeeper/config no longer lists any client addresses.";
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200), QuietFor = TimeSpan.FromSeconds(2);
 
@@ -36,18 +32,22 @@ internal static class MembersCommand
                     {
                         json.WriteNumber("id", listed.Id);
                         json.WriteString("address", listed.PeerAddress);
-                        json.WriteString("clientAddress", listed.ClientAddress);
+                        json.WriteString("clientAddress", ClientAddressOf(listed));
                         json.WriteBoolean("isObserver", listed.IsObserver);
                         json.WriteBoolean("isConnected", listed.IsConnected);
                     });
             return 0;
         });
 
+    /// <summary>Returns the client address in the member's server line, or else the one it reports; empty if neither is known.</summary>
+    private static string ClientAddressOf(MemberStatus member) =>
+        member.ClientAddress is "" ? Status.AsAddress(member.Host?.Clients ?? member.Host?.SecureClients ?? "") : member.ClientAddress;
+
     private static Command Add()
     {
         var lines = new Argument<string[]>("LINE")
         {
-            Description = "The new member's server line as in zoo.cfg, in quotes, such as \"server.4=host4:2888:3888;2181\"",
+            Description = "The new member's server line as in zoo.cfg, in quotes, such as \"server.4=host4:2888:3888\"",
             Arity = ArgumentArity.OneOrMore,
         };
         var wait = RunningMember.Wait("How long to wait for the new server to respond and catch up.", ChangeSeconds);
@@ -464,7 +464,7 @@ internal static class MembersCommand
     {
         if (ServerSpec.Parse(line, out var server) != ErrorCode.Ok)
             throw new ArgumentException(
-                $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT[;CLIENTPORT]\"");
+                $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT\"");
         if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
             throw new ArgumentException($"{line} uses a wildcard address. Specify a host that the other members can reach: "
                 + Wording.CommandToAdd(IdOf(server), server.IsObserver, HasClientPort(server)));

@@ -107,9 +107,16 @@ internal static class Status
     /// Returns the client addresses to display for the given member. Prefers those that the member itself reports, because the address in
     /// the member list may be missing or different.
     /// </summary>
-    private static string ClientsAt(MemberStatus member) => member.Host is null or { Clients: null, SecureClients: null }
-        ? member.ClientAddress : string.Join(", ", new[] { member.Host.Clients, member.Host.SecureClients }.OfType<string>()
-            .Select(static bound => bound is "" ? "not open" : bound.Replace("*", "0.0.0.0", StringComparison.Ordinal)));
+    private static string ClientsAt(MemberStatus member)
+    {
+        if (member.Host is null or { Clients: null, SecureClients: null })
+            return member.ClientAddress is "" ? Unknown : member.ClientAddress;
+        return string.Join(", ", new[] { member.Host.Clients, member.Host.SecureClients }.OfType<string>()
+            .Select(static bound => bound is "" ? "not open" : AsAddress(bound)));
+    }
+
+    /// <summary>Formats a listener's host:port as in a server line, where 0.0.0.0 means all addresses.</summary>
+    public static string AsAddress(string bound) => bound.Replace("*", "0.0.0.0", StringComparison.Ordinal);
 
     private static string Role(MemberStatus member) =>
         !member.IsConnected ? "not connected"

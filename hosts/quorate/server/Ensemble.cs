@@ -78,7 +78,7 @@ internal static class Ensemble
         if (first is < 1 or > 65_535 - ElectionPorts - MembersMax)
             throw new StartRefusedException($"--port {first} is not allowed: expected 1 to {65_535 - ElectionPorts - MembersMax}.");
         var servers = string.Concat(Enumerable.Range(0, wanted).Select(i =>
-            $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i};127.0.0.1:{first + i}\n"));
+            $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i}\n"));
         FileSync.CreateFolder(Path.GetFullPath(folder));
         // Use a peer secret only on Linux, because it needs TLS, which is tested only there. Elsewhere the members run without one, but
         // they listen only on loopback.
@@ -86,7 +86,7 @@ internal static class Ensemble
         for (byte id = 1; id <= wanted; id++)
         {
             found.Add(LocalMember.At(folder, id));
-            found[^1].Write(servers, secretFile);
+            found[^1].Write(first + id - 1, servers, secretFile);
         }
         return found;
     }

@@ -60,9 +60,10 @@ internal sealed class LocalMember(byte id, string folder)
     public static LocalMember At(string directory, byte id) => new(id, Path.Combine(Path.GetFullPath(directory), $"{FolderPrefix}{id}"));
 
     /// <summary>Writes the configuration of the member.</summary>
+    /// <param name="clientPort">The member's client port, which listens only on loopback.</param>
     /// <param name="servers">The server lines of all members.</param>
     /// <param name="secretFile">The file with the secret that all members share; null for none.</param>
-    public void Write(string servers, string? secretFile)
+    public void Write(int clientPort, string servers, string? secretFile)
     {
         var data = Path.Combine(folder, "data");
         PrivateFiles.RefuseLink(folder);
@@ -71,13 +72,18 @@ internal sealed class LocalMember(byte id, string folder)
         FileSync.WriteText(Path.Combine(data, "myid"), $"{id}\n");
         var secret = secretFile is null ? "" : $"quorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n";
         FileSync.WriteText(Config, $"# Member {id} of an experimental cluster, created by quorate ensemble.\ntickTime=2000\n"
-            + $"dataDir={PropertiesFile.Quote(data)}\n4lw.commands.whitelist=*\n{secret}{servers}");
+            + $"dataDir={PropertiesFile.Quote(data)}\nclientPort={clientPort}\nclientPortAddress=127.0.0.1\n"
+            + $"4lw.commands.whitelist=*\n{secret}{servers}");
     }
 
+    /// <summary>Returns the port that clientPort sets. Older directories have it at the end of the member's server line instead.</summary>
     public string ClientPort()
     {
-        var line = File.ReadLines(Config).FirstOrDefault(it => it.StartsWith($"server.{id}=", StringComparison.Ordinal)) ?? "";
-        return line[(line.LastIndexOfAny([';', ':']) + 1)..];
+        var pairs = ZooKeeperFiles.Pairs(Config);
+        var value = ValueOf("clientPort") ?? ValueOf($"server.{id}") ?? "";
+        return value[(value.LastIndexOfAny([';', ':']) + 1)..].Trim();
+
+        string? ValueOf(string key) => pairs.FindLast(pair => pair.Key == key).Value;
     }
 
     /// <summary>Starts quorate serve for this member as a child process, with the current executable and runtime configuration.</summary>

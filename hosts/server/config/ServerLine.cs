@@ -14,7 +14,7 @@ internal sealed record ServerLine(
 {
     public const string Prefix = "server.";
 
-    private const string Form = "host:peerPort:electionPort[:participant or :observer][;[address:]clientPort], as in host1:2888:3888;2181";
+    private const string Form = "host:peerPort:electionPort[:participant or :observer][;[address:]clientPort], as in host1:2888:3888";
 
     /// <summary>The address for members in the kernel's format, host:peerPort:electionPort.</summary>
     public string PeerAddress => string.Create(CultureInfo.InvariantCulture, $"{new PeerAddress(Host, PeerPort)}:{ElectionPort}");

@@ -368,7 +368,7 @@ public sealed class ZooConfig
             return;
         var how = configured == 1 ? "standalone" : "in a different cluster";
         throw new StartRefusedException($"{name} defines a cluster, but the variable has no effect, so this server would run {how}. "
-            + "Set a line for each member, as in QUORATE_SERVER_1=host1:2888:3888;2181. "
+            + "Set a line for each member, as in QUORATE_SERVER_1=host1:2888:3888, and a client port, as in QUORATE_CLIENT_PORT=2181. "
             + "If the variable is not meant for this server, remove it.");
     }
 

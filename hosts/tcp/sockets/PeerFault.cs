@@ -108,7 +108,7 @@ internal static class PeerFaults
             + "give it a certificate for that host.",
         PeerFault.NotListed => "If this server is a member and has a leader, the other server has missed membership changes: give it the "
             + "current server lines, and restart it. If this server was removed, stop it. If it should be a member, run this on an "
-            + "existing member: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". "
+            + "existing member: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT\". "
             + "A new cluster needs the same server lines on all members.",
         PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,
         PeerFault.UnknownProtocol => $"Stop the process that is using this port, or correct the line server.{member}. {CompareTls}",

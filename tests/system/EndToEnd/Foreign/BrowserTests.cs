@@ -84,6 +84,23 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_console_shows_the_TLS_port_of_a_member()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var securePort = ServerProcess.FreePort();
+        var keyStore = Path.Combine(_server.Folder, "server.pem");
+        await File.WriteAllTextAsync(keyStore, Hosts.Tcp.Certificates.SelfSignedPem(days: 365), cancel);
+        await _server.Kill();
+        _server.Configure("secureClientPort", $"{securePort}");
+        _server.Configure("secureClientPortAddress", "127.0.0.1");
+        _server.Configure("ssl.keyStore.location", keyStore);
+        _server.Configure("ssl.clientAuth", "none");
+        _server.Configure("4lw.commands.whitelist", "ruok,mntr,conf");
+        await _server.Start(cancel);
+        Assert.Contains($"{_server.Endpoint}, 127.0.0.1:{securePort}", await Text("#/overview"), StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task The_console_graphs_read_and_write_rates_but_only_write_latency()
     {
         var cancel = TestContext.Current.CancellationToken;

@@ -62,7 +62,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
             _machines.Take(3).FirstOrDefault(static it => it.Lines.Length != 3) is { } odd ? () => SetLines(odd) : null),
         ("lost majority", @"permanently lost, see hosts/docs/operating/recovery\.md, Lost majority", (at, _) => RecoverLostMajority(at)),
         ("start", @"Server (\d) cannot be reached .* start it first", (_, words) => StartIfDown(Of(words))),
-        ("add", @"quorate members add ""server\.(\d)=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT""", (_, words) => AddIfNew(Of(words))),
+        ("add", @"quorate members add ""server\.(\d)=HOST:PEERPORT:ELECTIONPORT(?:;CLIENTPORT)?""", (_, words) => AddIfNew(Of(words))),
     ];
 
     /// <summary>Starts the first three machines, waits until the cluster is healthy, and creates a znode.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Command;
@@ -58,6 +59,42 @@ public sealed partial class EnsembleCommandTests : IDisposable
         var again = await Until(second, line => line.Contains("Ctrl-C", StringComparison.Ordinal));
         Assert.Equal(greeting.Single(line => ConnectLine().IsMatch(line)), again.Single(line => ConnectLine().IsMatch(line)));
         Assert.Equal(0, await Stop(second));
+    }
+
+    [Fact]
+    public async Task Members_listen_only_on_loopback_and_publish_no_client_addresses()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
+        var process = Start("--members", "2");
+        var greeting = await Until(process, line => line.Contains("Ctrl-C", StringComparison.Ordinal));
+        var servers = greeting.Single(line => line.StartsWith("  connect", StringComparison.Ordinal)).Split(' ')[^1].Split(',');
+        foreach (var (index, server) in servers.Index())
+        {
+            var (_, members, _) = await QuorateProcess.Run(Cancel, "members", "list", "--json", "--dir", _folder[$"member-{index + 1}"]);
+            Assert.Contains($"\"clientAddress\":\"{server}\"", members, StringComparison.Ordinal);
+        }
+        var (_, config, _) = await QuorateProcess.Run(Cancel, "get", "/zookeeper/config", "--server", servers[1]);
+        Assert.Contains(":participant\nserver.2=", config, StringComparison.Ordinal);
+        Assert.Equal(0, await Stop(process));
+    }
+
+    [Fact]
+    public async Task A_directory_with_client_addresses_in_its_server_lines_still_starts()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
+        string[] clients = [$"127.0.0.1:{ServerProcess.FreePort()}", $"127.0.0.1:{ServerProcess.FreePort()}"];
+        var lines = string.Concat(clients.Select(static (address, i) =>
+            $"server.{i + 1}=127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()};{address}\n"));
+        for (var id = 1; id <= clients.Length; id++)
+        {
+            var data = Directory.CreateDirectory(_folder[$"member-{id}/data"]).FullName;
+            _folder.Write($"member-{id}/data/myid", Text(id));
+            _folder.Write($"member-{id}/zoo.cfg", $"dataDir={PropertiesFile.Quote(data)}\n{lines}");
+        }
+        var process = Start();
+        var greeting = await Until(process, line => line.Contains("Ctrl-C", StringComparison.Ordinal));
+        Assert.Contains($"  connect   quorate shell --server {string.Join(',', clients)}", greeting);
+        Assert.Equal(0, await Stop(process));
     }
 
     [Fact]
