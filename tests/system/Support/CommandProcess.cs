@@ -51,6 +51,13 @@ internal sealed class CommandProcess : IDisposable
         return _process.ExitCode;
     }
 
+    /// <summary>Kills the command, and waits until it can no longer write files.</summary>
+    public Task Kill()
+    {
+        _process.Kill();
+        return _process.WaitForExitAsync(CancellationToken.None);
+    }
+
     public void Dispose()
     {
         TestContext.Current.TestOutputHelper?.WriteLine(Output);

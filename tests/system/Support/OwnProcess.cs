@@ -6,7 +6,21 @@ internal static class OwnProcess
     private const string Variable = "QUORATE_OWN_PROCESS";
 
     /// <summary>Starts the test program again for the current test only, and runs <paramref name="test"/> there.</summary>
-    public static async Task Run(Func<Task> test)
+    public static Task Run(Func<Task> test) => Run([], test);
+
+    /// <summary>
+    /// Runs <paramref name="test"/> in its own process with new network and mount namespaces. Skips it if these are not allowed.
+    /// </summary>
+    public static async Task RunInNamespaces(Func<Task> test)
+    {
+        string[] unshare = ["unshare", "--net", "--mount"];
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "network namespaces need Linux");
+        var (code, _) = await Script.Run(new(unshare[0], [.. unshare[1..], "true"]), TestContext.Current.CancellationToken);
+        Assert.SkipUnless(code == 0, "network namespaces are not allowed here");
+        await Run(unshare, test);
+    }
+
+    private static async Task Run(string[] wrapper, Func<Task> test)
     {
         if (Environment.GetEnvironmentVariable(Variable) is not null)
         {
@@ -15,7 +29,7 @@ internal static class OwnProcess
         }
         var context = TestContext.Current;
         var name = $"{context.TestClass!.TestClassName}.{context.TestMethod!.MethodName}";
-        var line = Tools.CommandLine(typeof(OwnProcess).Assembly.Location, "-method", name, "-noColor");
+        string[] line = [.. wrapper, .. Tools.CommandLine(typeof(OwnProcess).Assembly.Location, "-method", name, "-noColor")];
         var command = DotnetCommand.Of(AppContext.BaseDirectory, line[0], line[1..]);
         command.Environment[Variable] = "1";
         var (code, output) = await Script.Run(command, context.CancellationToken);
