@@ -6,14 +6,19 @@ internal static class ReportRows
     public static void Write(string name, string value) => Console.WriteLine($"  {name,-11}{value}");
 
     /// <summary>Prints a chown hint if a new data directory is owned by root, because a server rarely runs as root.</summary>
-    public static void WriteOwner(string folder)
+    /// <param name="folder">The directory.</param>
+    /// <param name="isExport">Whether it holds an export, whose files have ZooKeeper's names instead of the server's.</param>
+    public static void WriteOwner(string folder, bool isExport = false)
     {
         // Check the superblock too: if root lacks CAP_CHOWN, the new files stay owned by root even when the directory belongs to another
         // user.
-        if ((FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0)
-            && !FolderAccess.IsOfGroup(folder))
-            Write("owner", $"root; if the server runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}"
-                + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
+        var isOfRoot = FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0;
+        if (!isOfRoot || FolderAccess.IsOfGroup(folder))
+            return;
+        var holdsOnlyExport = isExport && DataFolder.OtherNames(folder).All(static name => name is "version-2");
+        var chown = holdsOnlyExport ? $"chown -R USER {FolderAccess.QuotedTree(folder)}" : FolderAccess.CommandToChown(folder, "USER");
+        Write("owner", $"root; if the server runs as another user: {chown}"
+            + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
 
         // Parent directories that were created along with the data directory are also private to root, so the hint adds a chmod for each. A
         // parent with a single entry is assumed to be one of those.

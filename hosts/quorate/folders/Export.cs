@@ -117,7 +117,7 @@ internal static class Export
         ReportRows.Write("znodes", summary.Znodes.ToString(CultureInfo.InvariantCulture));
         ReportRows.Write("sessions", $"{summary.Sessions}, with {ReportRows.Count(summary.Ephemerals, "ephemeral")}");
         ReportRows.Write("last zxid", summary.LastZxid.ToString());
-        ReportRows.WriteOwner(to);
+        ReportRows.WriteOwner(to, isExport: true);
         ReportRows.Write("serve it", $"start ZooKeeper 3.5 to 3.9 with dataDir={to}");
         ReportRows.Write("", "for a cluster, first copy the directory to every member and give each its own myid");
         foreach (var note in Notes(summary, cutover))

@@ -21,7 +21,7 @@ internal sealed class DataFolder : IDisposable
     private const int HeldOnWindows = unchecked((int)0x80070020);
 
     /// <summary>The prefixes of the files that a server creates. Other files, such as myid, may be symlinks made by the operator.</summary>
-    private static readonly string[] OwnNames = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
+    private static readonly string[] OwnPrefixes = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
         "superblock", "tailmark", "journal-", "snapshot-", "set-aside"];
 
     private static readonly byte[] ProcessId = Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
@@ -411,13 +411,27 @@ internal sealed class DataFolder : IDisposable
             var mustBeFile = name is LockName or HolderName || file is not null;
             if (mustBeFile && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
                 throw new StartRefusedException($"{path} is a directory, but the server needs that name for a file. Remove or rename it.");
-            if (IsOwn(name))
+            if (Array.Exists(OwnPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
                 PrivateFiles.RefuseLink(path);
         }
     }
 
-    /// <summary>Whether a file name is one that the server itself creates.</summary>
-    internal static bool IsOwn(string file) => Array.Exists(OwnNames, name => file.StartsWith(name, StringComparison.Ordinal));
+    /// <summary>Returns the paths of the server's files in a directory, including its set-aside directory.</summary>
+    internal static IEnumerable<string> OwnEntries(string folder) =>
+        Directory.EnumerateFileSystemEntries(folder).Where(static path => IsOwn(System.IO.Path.GetFileName(path)));
+
+    /// <summary>Returns the names of the entries in a directory that may belong to other programs.</summary>
+    internal static IEnumerable<string> OtherNames(string folder) =>
+        from path in Directory.EnumerateFileSystemEntries(folder)
+        let name = System.IO.Path.GetFileName(path)
+        where !IsOwn(name) && name is not ("myid" or "lost+found" or "quorate.sock" or "quorate.take-over")
+        select name;
+
+    // A prefix such as "snapshot-" does not prove ownership: another program may have a snapshot-2024.tar.
+    private static bool IsOwn(string name) =>
+        DiskFiles.FileOf(name) is not null
+        || name is LockName or HolderName or "set-aside" or "quorate.following" or "quorate.taken-over"
+        || name.StartsWith("quorate.journal-", StringComparison.Ordinal);
 
     /// <summary>
     /// Throws if writing a command's output to the path <paramref name="output"/> would overwrite one of a server's files, or create a file
@@ -428,7 +442,7 @@ internal sealed class DataFolder : IDisposable
     {
         if (System.IO.Path.GetFileName(output) == "-")
             throw new StartRefusedException("This command cannot write to standard output (-). Specify a different output path.");
-        string[] reserved = [.. OwnNames, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
+        string[] reserved = [.. OwnPrefixes, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
         for (var path = System.IO.Path.GetFullPath(output); System.IO.Path.GetDirectoryName(path) is { } folder; path = folder)
         {
             var name = System.IO.Path.GetFileName(path);

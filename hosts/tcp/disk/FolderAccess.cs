@@ -56,10 +56,13 @@ internal static partial class FolderAccess
         {
             // In a world-writable directory owned by root, there is no other owner or group to hand new files to.
             var user = FilesOfServer(folder).Max(static path => FileStatus.Of(path, followsLink: false)?.Owner);
-            if (user > Root)
-                throw new StartRefusedException($"{key}={folder} contains files owned by user {user}, who could not use files owned by "
-                    + "root. Run the command as that user. If that is the server's user, you can also run: "
-                    + $"chown {user} {QuotedTree(folder)}");
+            if (user is null or Root)
+                return;
+            var message = $"{key}={folder} contains files owned by user {user}, who could not use files owned by root. "
+                + "Run the command as that user.";
+            if (IsDedicated(folder))
+                message += $" If that is the server's user, you can also run: chown {user} {QuotedTree(folder)}";
+            throw new StartRefusedException(message);
         }
     }
 
@@ -71,14 +74,13 @@ internal static partial class FolderAccess
         if (denied != folder)
             DataFolder.RefuseLinks(folder);   // report symlinks first, because the suggested chown would not change their targets
 
-        // Read permission is enough to list the entries' names, even without execute permission on the directory.
-        string?[] names = Access(folder, Read) != 0 ? [] : [.. Directory.EnumerateDirectories(folder).Select(Path.GetFileName)];
-        var other = Array.Find(names, static name => name is not ("lost+found" or "version-2" or "set-aside" or ['.', ..]));
+        string[] names = CanList(folder) ? [.. DataFolder.OtherNames(folder)] : [];
+        var other = Array.Find(names, static name => name is not ("version-2" or "zoo.cfg" or ['.', ..]));
         var hasZooKeeperFolder = names.Contains("version-2");
         if (other is not null && !hasZooKeeperFolder && !FilesOfServer(folder).Any())
         {
             var own = Path.Combine(folder, "quorate");
-            throw new StartRefusedException($"{key}={folder} is not writable by this user, and contains other programs' directories. "
+            throw new StartRefusedException($"{key}={folder} is not writable by this user, and contains other programs' files. "
                 + $"If this server had data before, specify the directory that holds it. Otherwise set {key}={own}, "
                 + $"and run as root: {CommandToOwn(own)}");
         }
@@ -86,8 +88,8 @@ internal static partial class FolderAccess
         var message = $"{key}={folder} is not writable by this user: {UserName} cannot modify {denied}. ";
         if (denied == folder)
             message += "If it belongs on an unmounted volume, mount that volume. ";
-        if (other is not null)
-            message += $"If a subdirectory, such as {other}, belongs to another program and is not a dataLogDir, move it away first. ";
+        if (other is not null && denied == folder)
+            message += $"It also contains {other}. If another program uses it, move the server's files to a dedicated directory. ";
         if (hasZooKeeperFolder || ZooKeeperFiles.AreIn(folder))
             message += "If ZooKeeper may need it again, run this command as the ZooKeeper user. Otherwise";
         else
@@ -139,13 +141,61 @@ internal static partial class FolderAccess
     /// </remarks>
     public static string CommandToOwn(string folder)
     {
-        var tree = QuotedTree(folder);
         var create = Directory.Exists(folder) ? "" : $"mkdir -p {DataFolder.Quoted(folder)} && ";
         var parent = Path.GetDirectoryName(folder) ?? folder;
         var volume = Array.Find([folder, parent], static it => IsOfGroup(it) && !IsDenied(it));
-        if (volume is null)
-            return $"{create}chown -R {UserName} {tree} && chmod -R u+rwX {tree}";
-        return $"{create}chown -R {UserName}:{FileStatus.Of(volume)?.Group} {tree} && chmod -R ug+rwX {tree} && chmod g+s {tree}";
+        var (owner, rights) = volume is null ? (UserName, "u+rwX") : ($"{UserName}:{FileStatus.Of(volume)?.Group}", "ug+rwX");
+        var commands = Targets(folder, needsFolder: IsDenied(folder)).ConvertAll(target =>
+            $"{target.Chown(owner)} && chmod {(target.IsTree ? "-R " : "")}{rights} {target.Paths}");
+        if (volume is not null && IsDedicated(folder))
+            commands.Add($"chmod g+s {QuotedTree(folder)}");
+        return create + string.Join(" && ", commands);
+    }
+
+    /// <summary>Returns the command that gives the server's files to a user, and their directory too if it is dedicated.</summary>
+    public static string CommandToChown(string folder, string user) =>
+        string.Join(" && ", Targets(folder, needsFolder: false).Select(target => target.Chown(user)));
+
+    /// <summary>
+    /// Whether a directory is known to hold nothing but the server's files. One with the sticky bit, such as /tmp, is meant to be shared.
+    /// </summary>
+    public static bool IsDedicated(string folder)
+    {
+        if (OperatingSystem.IsWindows() || !Directory.Exists(folder))
+            return true;
+        return CanList(folder) && !File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit) && !DataFolder.OtherNames(folder).Any();
+    }
+
+    // Read permission is enough to list the entries' names, even without execute permission on the directory.
+    private static bool CanList(string folder) => Access(folder, Read) == 0;
+
+    /// <summary>
+    /// Returns what a suggested chown or chmod may change: all of a dedicated directory, and otherwise only the server's files. If the
+    /// directory cannot be listed, that leaves only the directory itself, and the next start suggests the command for the files.
+    /// </summary>
+    private static List<Target> Targets(string folder, bool needsFolder)
+    {
+        var tree = QuotedTree(folder);
+        if (IsDedicated(folder))
+            return [new(tree, IsTree: true)];
+
+        string[] own = CanList(folder) ? [.. DataFolder.OwnEntries(folder).Order(StringComparer.Ordinal)] : [];
+        var setAside = Array.Find(own, static path => Path.GetFileName(path) is "set-aside");
+        var paths = own.Where(path => path != setAside).Select(PatternOf).Distinct().ToList();
+        if (needsFolder || paths.Count == 0)
+            paths.Insert(0, tree);
+        List<Target> targets = [new(string.Join(' ', paths), IsTree: false)];
+        if (setAside is not null)
+            targets.Add(new(DataFolder.Quoted(setAside), IsTree: true));
+        return targets;
+    }
+
+    /// <summary>Quotes a path for the shell. Numbered files get a pattern, because there may be hundreds, and they come and go.</summary>
+    private static string PatternOf(string path)
+    {
+        const int Digits = 16;
+        var isNumbered = DiskFiles.FileOf(Path.GetFileName(path)) is { Kind: DiskFileKind.Journal or DiskFileKind.Snapshot };
+        return isNumbered ? DataFolder.Quoted(path[..^Digits]) + new string('?', Digits) : DataFolder.Quoted(path);
     }
 
     /// <summary>
@@ -266,16 +316,9 @@ internal static partial class FolderAccess
         return above.IsForeign() && IsPlanted(parent, above.Owner);
     }
 
-    private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(IsFileOfServer);
-
-    // Matches only files that the server modifies, which excludes myid, zoo.cfg and backups.
-    private static bool IsFileOfServer(string path)
-    {
-        var name = Path.GetFileName(path);
-        return DiskFiles.FileOf(name) is not null
-            || name is "quorate.lock" or "quorate.pid" or "set-aside"
-            || name.StartsWith("quorate.journal-", StringComparison.Ordinal);
-    }
+    // Only the files that a running server modifies, which excludes the markers of a takeover.
+    private static IEnumerable<string> FilesOfServer(string folder) =>
+        DataFolder.OwnEntries(folder).Where(static path => Path.GetFileName(path) is not ("quorate.following" or "quorate.taken-over"));
 
     private static bool IsDenied(string path)
     {
@@ -301,4 +344,11 @@ internal static partial class FolderAccess
 
     [LibraryImport("libc", EntryPoint = "fchmodat", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int ChangeMode(int folder, string path, UnixFileMode mode, int flags);
+
+    /// <summary>The quoted arguments of a suggested command, and whether it applies to everything below them.</summary>
+    private readonly record struct Target(string Paths, bool IsTree)
+    {
+        // Like -R, -h keeps chown from following a link that another user has planted.
+        public string Chown(string owner) => $"chown {(IsTree ? "-R" : "-h")} {owner} {Paths}";
+    }
 }

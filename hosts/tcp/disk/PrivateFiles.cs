@@ -108,9 +108,10 @@ internal static class PrivateFiles
     public static void Restrict(string path) => _ = !OperatingSystem.IsWindows() && Tighten(path, Others | UnixFileMode.UserExecute);
 
     /// <summary>
-    /// Removes group and world permissions from a directory and its files. On a group-owned volume, the group keeps its permissions.
+    /// Removes group and world permissions from the server's files, and from their directory unless it is shared. On a group-owned volume,
+    /// the group keeps its permissions.
     /// </summary>
-    /// <param name="folder">The folder. The permissions of a shared folder such as /tmp are kept, but not those of its files.</param>
+    /// <param name="folder">The folder. A shared one, such as /tmp or /var/log, keeps its mode, so others may see the file names.</param>
     /// <param name="key">The configuration key of the folder, for the log.</param>
     /// <returns>A note for the log; null if nothing was changed.</returns>
     public static ConfigNote? Tighten(string folder, string key)
@@ -121,34 +122,28 @@ internal static class PrivateFiles
         {
             var isOfGroup = FolderAccess.IsOfGroup(folder);
             var others = isOfGroup ? OutsideGroup : Others;
-            // ZooKeeper may run as another user, and must be able to start again: its folder and its myid stay as they are.
-            var isOfZooKeeper = ZooKeeperFiles.AreIn(folder);
-            // Leave the mode of a shared directory unchanged. That includes a group-owned volume that belongs to another user, usually
-            // root. Other users may then still see the file names.
-            var isShared = isOfZooKeeper || File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
-                || (isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User());
-            var changed = !isShared && Tighten(folder, others) ? 1 : 0;
-            // Skip other users' files: the server may need the world-readable bit to read a root-owned myid or zoo.cfg.
-            uint? UsersOf(string path) => isOfGroup ? FileStatus.Of(path)?.Group : FileStatus.Of(path)?.Owner;
-            // On a group-owned volume, other users' files have the same group as ours. Check the owner too, because only the owner can
-            // chmod a file.
-            bool IsOurs(string path) => UsersOf(path) == UsersOf(folder) && (!isOfGroup || FileStatus.Of(path)?.Owner == FileStatus.User());
-            foreach (var file in new DirectoryInfo(folder).EnumerateFiles().Where(static it => it.LinkTarget is null))
-                if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && IsOurs(file.FullName))) && Tighten(file.FullName, others))
-                    changed++;
-            if (File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit | UnixFileMode.OtherWrite))
+            var paths = DataFolder.OwnEntries(folder).Where(static path => new FileInfo(path).LinkTarget is null).ToList();
+            var isVolumeOfOtherUser = isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User();
+            if (!isVolumeOfOtherUser && FolderAccess.IsDedicated(folder))
+                paths.Add(folder);
+
+            // Only an owner can change a mode. Leave other users' paths for last, so that a failure leaves no others unprotected.
+            var changed = 0;
+            foreach (var path in paths.OrderBy(static path => FileStatus.Of(path) is { } status && status.Owner != FileStatus.User()))
+                changed += Tighten(path, others) ? 1 : 0;
+            if (!isOfGroup && File.GetUnixFileMode(folder).HasFlag(UnixFileMode.OtherWrite))
                 return new(LogLevel.Warning, $"{key}={folder}: any user on this machine can create files there, even with names that the "
                     + "server needs. Stop the server, move its files to a dedicated directory, and use that instead.");
             return changed == 0 ? null : new(LogLevel.Warning,
-                $"{key}={folder}: other users on this machine had permissions on the directory or its files ({changed} changed). "
+                $"{key}={folder}: other users on this machine had permissions on the server's data ({changed} changed). "
                 + $"Only the owner {(isOfGroup ? "and the group have" : "has")} permissions now. "
-                + $"Before you start a server there as another user, run: chown -R USER {FolderAccess.QuotedTree(folder)}");
+                + $"Before you start a server there as another user, run: {FolderAccess.CommandToChown(folder, "USER")}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return new(LogLevel.Warning,
                 $"{key}={folder}: other users on this machine may be able to read the data, and the server cannot change that: "
-                + $"{e.Message} As root, run: chown -R {FileStatus.User()} {FolderAccess.QuotedTree(folder)}");
+                + $"{e.Message} As root, run: {FolderAccess.CommandToChown(folder, $"{FileStatus.User()}")}");
         }
     }
 

@@ -79,7 +79,7 @@ internal sealed partial class DiskRequests(DiskTickets tickets, DiskFileKind own
                 + (place is { File.Kind: DiskFileKind.Journal, Offset: 0 } ? "If the device is small, lower preAllocSize. " : "")
                 + $"Free some space{RecoveryText.ThenStart}"
             : outcome == DiskOutcome.Denied
-            ? $"{request} failed: permission denied. Make the server's user own the data directory (chown -R){RecoveryText.ThenStart}"
+            ? $"{request} failed: permission denied. Give the server's user access to that file and its directory{RecoveryText.ThenStart}"
             : $"{request} failed with an I/O error. If the log shows no other cause, check the device and the system log"
                 + RecoveryText.ThenStart;
     }

@@ -69,6 +69,36 @@ public sealed class PrivateFilesTests : IDisposable
         Assert.Equal([_folder.Path], OpenToOthers(_folder.Path));
     }
 
+    [Theory]
+    [InlineData("boot.log"), InlineData("snapshot-2024.tar"), InlineData("journal-export"), InlineData("quorate.log")]
+    [InlineData(".hidden"), InlineData("database/log"), InlineData("version-2/log.1")]
+    public void A_directory_with_another_programs_file_keeps_its_mode_and_only_the_servers_files_are_made_private(string other)
+    {
+        string[] own = ["superblock", "snapshot-0000000000000001", "quorate.journal-id", "quorate.pid", "set-aside/superblock"];
+        OpenToAll([other, .. own]);
+        var note = PrivateFiles.Tighten(_folder.Path, "dataDir");
+        string[] open = [_folder.Path, _folder[other.Split('/')[0]], _folder[other], _folder["set-aside/superblock"]];
+        Assert.Equal(open.Distinct().Order(StringComparer.Ordinal), OpenToOthers(_folder.Path).Order(StringComparer.Ordinal));
+        Assert.DoesNotContain($"chown -R USER {_folder.Path} ", $"{note!.Text} ", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_directory_that_also_has_myid_and_lost_and_found_is_made_private_but_they_keep_their_modes()
+    {
+        OpenToAll("superblock", "myid", "lost+found/1");
+        PrivateFiles.Tighten(_folder.Path, "dataDir");
+        Assert.Equal(
+            [_folder["lost+found"], _folder["lost+found/1"], _folder["myid"]], OpenToOthers(_folder.Path).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void A_shared_directory_in_which_all_users_can_replace_files_causes_a_warning()
+    {
+        OpenToAll("other");
+        SetMode(_folder.Path, (UnixFileMode)0b111_111_111);
+        Assert.Contains("can create files there", PrivateFiles.Tighten(_folder.Path, "dataDir")?.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_file_handle_stays_open_after_its_stream_is_garbage_collected()
     {
@@ -142,6 +172,16 @@ public sealed class PrivateFilesTests : IDisposable
         _folder.Write("data/superblock", "");
         new DataFolder(_folder["empty"], _folder["logs"]).Dispose();
         new DataFolder(_folder["data"], _folder["logs"]).Dispose();
+    }
+
+    /// <summary>Creates files that all users can read, in directories that all users can enter.</summary>
+    private void OpenToAll(params string[] files)
+    {
+        foreach (var file in files)
+        {
+            SetMode(Directory.CreateDirectory(Path.GetDirectoryName(_folder[file])!).FullName, (UnixFileMode)0b111_101_101);
+            SetMode(_folder.Write(file, ""), (UnixFileMode)0b110_100_100);
+        }
     }
 
     private static void SetMode(string path, UnixFileMode mode)

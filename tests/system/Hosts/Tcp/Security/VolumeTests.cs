@@ -220,12 +220,37 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_error_for_another_users_private_data_directory_suggests_chown()
+    public async Task The_error_for_another_users_private_directory_suggests_no_chown_of_its_unknown_contents()
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
         var output = await Shell("install -d -o 1234 -m 700 data; ! setpriv --bounding-set -all --inh-caps -all "
             + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
-        Assert.Contains("run as root: chown -R", output, StringComparison.Ordinal);
+        await Shell($"install -o 1234 /dev/null data/other; {output.Split("run as root: ")[1]}");
+        Assert.Equal("data/other", await Shell("find data -user 1234"));
+    }
+
+    [Theory]
+    [InlineData("0"), InlineData("1234")]
+    public async Task The_suggested_fix_for_a_shared_directory_changes_only_the_servers_files(string ownerOfDirectory)
+    {
+        await (await RunningServer.Start(_folder["da ta"], Cancel)).DisposeAsync();
+        await Shell("cd 'da ta'; mkdir set-aside database; touch set-aside/superblock database/log snapshot-2024.tar; "
+            + $"chown -R 1234 .; chown {ownerOfDirectory} .; chmod 755 .");
+        var output = await Shell("! setpriv --bounding-set -all --inh-caps -all "
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir 'da ta' 2>&1");
+        await Shell(output.Split("run as root: ")[1]);
+        Assert.Equal("./database ./database/log ./snapshot-2024.tar", await Shell("cd 'da ta'; find . -user 1234 | sort | xargs"));
+    }
+
+    [Fact]
+    public async Task The_ownership_command_suggested_after_a_restore_into_a_shared_directory_changes_only_the_servers_files()
+    {
+        await (await RunningServer.Start(_folder["old"], Cancel)).DisposeAsync();
+        var quorate = $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}'";
+        var output = await Shell(
+            $"install -D /dev/null new/other; {quorate} snapshot old --to backup; {quorate} restore backup --to new --no-wait");
+        await Shell(output.Split("another user: ")[1].Split('\n')[0].Replace("USER", "1234", StringComparison.Ordinal));
+        Assert.Equal("new\nnew/other", await Shell("find new -user 0"));
     }
 
     [Theory]
@@ -261,7 +286,8 @@ public sealed class VolumeTests : IDisposable
     [InlineData("chmod 555 .", "can write to, or run as root: mkdir -p")]
     [InlineData("install -d -o 1234 data", "unmounted volume, mount that volume. If this is the right directory")]
     [InlineData("install -d -o 1234 data data/logs data/version-2", "run this command as the ZooKeeper user")]
-    [InlineData("mkdir -p data/backups; touch data/superblock; chmod 644 data", "If this is the right directory, run as root: chown -R")]
+    [InlineData("mkdir -p data/backups; touch data/superblock; chmod 644 data", "If this is the right directory, run as root: chown -h")]
+    [InlineData("install -d -o 1234 data; touch data/boot.log", "/data/quorate, and run")]
     [InlineData("mkdir data; install -o 1234 -m 600 /dev/null moved; ln -s ../moved data/superblock", "is a link")]
     public async Task The_error_for_an_unusable_data_directory_has_advice_specific_to_the_cause(string prepare, string words)
     {
