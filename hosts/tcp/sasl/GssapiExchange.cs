@@ -26,8 +26,7 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
         Over,
     }
 
-    private readonly NegotiateAuthentication _context = new(
-        new NegotiateAuthenticationServerOptions { Package = "Kerberos", RequiredProtectionLevel = ProtectionLevel.None });
+    private readonly NegotiateAuthentication _context = CreateContext(service);
 
     private Stage _stage;
 
@@ -39,9 +38,15 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
         _ => Over("its token is out of order"),
     };
 
+    private static NegotiateAuthentication CreateContext(KerberosService service)
+    {
+        // Read the keytab first, because a context keeps the keys that were registered when it was created.
+        service.UseKeyTab();
+        return new(new NegotiateAuthenticationServerOptions { Package = "Kerberos", RequiredProtectionLevel = ProtectionLevel.None });
+    }
+
     private SaslAnswer Accept(ReadOnlySpan<byte> token)
     {
-        service.UseKeyTab();
         var proof = _context.GetOutgoingBlob(token, out var status) ?? [];
         if (status is not (NegotiateAuthenticationStatusCode.Completed or NegotiateAuthenticationStatusCode.ContinueNeeded))
             return Over($"its Kerberos ticket was rejected ({status}): "

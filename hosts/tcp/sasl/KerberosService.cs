@@ -52,12 +52,16 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     {
         try
         {
-            var keys = KeysOfService(ConfigFiles.ReadBytes(_keyTab));
             if (isDryRun)
+            {
+                _ = KeysOfService(ConfigFiles.ReadBytes(_keyTab));
                 return;
-            _defaultRealm ??= FindDefaultRealm();
+            }
             lock (Gate)
             {
+                // Read under the lock. Otherwise a slow login could register the old keys again, just after another registered the new.
+                var keys = KeysOfService(ConfigFiles.ReadBytes(_keyTab));
+                _defaultRealm ??= FindDefaultRealm();
                 if (keys.AsSpan().SequenceEqual(_registered))
                     return;
                 if (_registered.Length == 0 && Environment.GetEnvironmentVariable("KRB5RCACHEDIR") is null)

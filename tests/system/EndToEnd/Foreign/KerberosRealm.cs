@@ -67,6 +67,9 @@ public sealed class KerberosRealm : IDisposable
     /// <summary>The path of the client's keytab.</summary>
     public string ClientKeys => _folder["client.keytab"];
 
+    /// <summary>Gives a principal a new key, and adds it to the service's keytab.</summary>
+    public void RotateKey(string principal) => Run(Tools.KadminLocal!, "-q", $"ktadd -k {ServerKeys} {principal}");
+
     /// <inheritdoc/>
     public void Dispose()
     {

@@ -105,6 +105,17 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
+    public async Task The_first_Kerberos_login_after_a_key_rotation_succeeds()
+    {
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
+        await using var server = await Start(false, Keys());
+        realm.RotateKey("zookeeper/localhost");
+        await Script.RunToVerdict(Kazoo(server, "GSSAPI", Principal), Cancel);
+        Assert.DoesNotContain("ticket was rejected", server.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Kerberos_works_with_a_keytab_URL_a_principal_without_realm_and_no_temp_directory()
     {
         Tools.NeedSaslForKazoo();
