@@ -30,8 +30,7 @@ internal static class TrustAnchors
                 faults |= X509ChainStatusFlags.HasWeakSignature;
             // OpenSSL lets the top of a chain issue certificates without basicConstraints. Like Java, reject that for X.509 v3
             // certificates.
-            if (length > 1 && element.Certificate is { Version: >= 3, Extensions: var extensions }
-                && !extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority))
+            if (length > 1 && element.Certificate.Version >= 3 && !IsAuthority(element.Certificate))
                 faults |= X509ChainStatusFlags.InvalidBasicConstraints;
             if (isAnchor)
                 return (faults & ~NoRoot, length);
@@ -40,6 +39,10 @@ internal static class TrustAnchors
         var isTrusted = chain.ChainPolicy.TrustMode == X509ChainTrustMode.System && length > 0 && (faults & NoRoot) == 0;
         return (isTrusted ? faults : (faults & ~NoRoot) | X509ChainStatusFlags.UntrustedRoot, length);
     }
+
+    /// <summary>Whether the certificate's basicConstraints extension has CA:true.</summary>
+    public static bool IsAuthority(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
 
     /// <summary>Detects short keys and MD2, MD4 or MD5 signatures, which Java rejects but .NET on Linux accepts.</summary>
     private static bool CanBeForged(X509Certificate2 certificate, bool needsSignature) =>

@@ -120,7 +120,7 @@ internal static class Revocation
         var points = PointsOf(certificate).ToArray();
         var lists = points.Where(static it => it.TagNo == GeneralName.UniformResourceIdentifier).Select(static it => $"{it.Name}");
         var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
-        var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
+        var isAuthority = TrustAnchors.IsAuthority(certificate);
 
         // Capture the issuer as bytes, because the cached lookups outlive the connection and its certificate objects.
         var encodedIssuer = issuer.RawData;

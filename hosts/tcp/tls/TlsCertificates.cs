@@ -15,6 +15,9 @@ internal sealed class TlsCertificates
     private const string Md5WithRsa = "1.2.840.113549.1.1.4", Sha1WithRsa = "1.2.840.113549.1.1.5", Sha1WithEcdsa = "1.2.840.10045.4.1";
     private const int ChainBytesMax = 32 << 10;
 
+    /// <summary>The limit on the CA names in a certificate request. Java rejects a handshake message of more than 32 KiB.</summary>
+    private const int AuthorityNameBytesMax = 31 << 10;
+
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
 
     private readonly X509Certificate2 _firstToExpire;
@@ -37,8 +40,8 @@ internal sealed class TlsCertificates
         var isIssuedWithoutSignatures = !IsSelfSigned(Leaf) && !MaySign(Leaf);
         IsRefusedByClients = !IsForMembers && (isIssuedWithoutSignatures || Lacks(Leaf, ServerUsage));
         WasOfOtherMember = IsOfOtherMember(options);
-        Own = CreateContext();
         Policy = ReadTrustStore(options, prefix);
+        Own = CreateContext();
 
         using var chain = Build(Chain, []);
         _firstToExpire = FirstToExpire(chain);
@@ -153,7 +156,8 @@ internal sealed class TlsCertificates
         // Leave out a self-signed root if the key store also has a cross-signed certificate for it. .NET sends only one chain, and would
         // end it at the root without the cross-signed certificate.
         var others = Chain[1..];
-        var context = SslStreamCertificateContext.Create(Leaf, [.. others.Where(it => !IsRootWithTwin(it))], offline: true);
+        var context = SslStreamCertificateContext.Create(
+            Leaf, [.. others.Where(it => !IsRootWithTwin(it))], offline: true, NamedAuthorities());
         var sent = context.IntermediateCertificates;
         var bytes = sent.Append(Leaf).Sum(static it => it.RawDataMemory.Length);
         if (sent.Count >= ChainScreen.LengthMax || bytes > ChainBytesMax)
@@ -163,6 +167,23 @@ internal sealed class TlsCertificates
 
         bool IsRootWithTwin(X509Certificate2 root) =>
             IsSelfSigned(root) && others.Any(twin => twin.Subject == root.Subject && !IsSelfSigned(twin));
+    }
+
+    /// <summary>
+    /// Returns the CAs that the client port names in its certificate request, so that a client with several certificates can choose one;
+    /// null to name none, which lets a client send any certificate.
+    /// </summary>
+    private SslCertificateTrust? NamedAuthorities()
+    {
+        // Windows can name only the CAs of a system store.
+        if (IsForMembers || OperatingSystem.IsWindows())
+            return null;
+        // Java sends no certificate unless its issuer is named. That would lock out a client whose own certificate is in the trust store.
+        var trusted = Policy.CustomTrustStore;
+        if (trusted.Count == 0 || !trusted.All(TrustAnchors.IsAuthority))
+            return null;
+        var nameBytes = trusted.Sum(static it => sizeof(ushort) + it.SubjectName.RawData.Length);
+        return nameBytes > AuthorityNameBytesMax ? null : SslCertificateTrust.CreateForX509Collection(trusted, sendTrustInHandshake: true);
     }
 
     private X509Certificate2 FirstToExpire(X509Chain chain)

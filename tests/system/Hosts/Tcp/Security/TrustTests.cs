@@ -57,6 +57,33 @@ public sealed class TrustTests : IAsyncDisposable
         Assert.True(end is null or IOException, $"The connection is still open: {end}");
     }
 
+    [Theory]
+    [InlineData(SslProtocols.Tls12), InlineData(SslProtocols.Tls13)]
+    public async Task The_certificate_request_names_the_CAs_only_while_the_trust_store_holds_nothing_else(SslProtocols protocol)
+    {
+        using var other = new Certificates("CN=other");
+        var own = _port.Authority.Issue("CN=client");
+        _port.Trust(_port.Authority.Authority, other.Authority);
+        await _port.Start();
+        Assert.Equal(["CN=Test Authority", "CN=other"], await NamedAuthorities(own, protocol));
+
+        foreach (var store in (X509Certificate2[][])[[own], [other.Authority, own]])
+        {
+            _port.Trust(store);
+            _port.Server.Server.ReloadFiles();
+            Assert.Empty(await NamedAuthorities(own, protocol));
+        }
+    }
+
+    [Fact]
+    public async Task The_certificate_request_names_no_CAs_if_Java_would_reject_it_as_too_long()
+    {
+        var units = string.Concat(Enumerable.Repeat($"OU={new string('x', 60)}, ", 30));
+        _port.Trust([_port.Authority.Authority, .. Enumerable.Range(0, 16).Select(i => new Certificates($"{units}CN={i}").Authority)]);
+        await _port.Start();
+        Assert.Empty(await NamedAuthorities(_port.Authority.Issue("CN=client"), SslProtocols.Tls13));
+    }
+
     [Fact]
     public async Task A_pinned_client_certificate_admits_that_client_but_no_certificates_that_it_signs()
     {
@@ -181,5 +208,23 @@ public sealed class TrustTests : IAsyncDisposable
         Assert.True(await TlsPort.Serves(_port.Server.Port, TlsPort.As(_port.Authority.Issue("CN=client"))));
         Assert.False(await TlsPort.Serves(_port.Server.Port, TlsPort.As(others.Issue("CN=client"))));
         Assert.False(await TlsPort.Serves(_port.Server.SecurePort, null));
+    }
+
+    /// <summary>Connects with the given certificate, and returns the CA names in the server's certificate request.</summary>
+    private async Task<string[]> NamedAuthorities(X509Certificate2 own, SslProtocols protocol)
+    {
+        string[] named = [];
+        var client = TlsPort.As(own);
+        client.EnabledSslProtocols = protocol;
+        client.AllowTlsResume = false;
+        client.ClientCertificateContext = null;
+        // .NET first calls this before the handshake, and again with the request only if it got no certificate then.
+        client.LocalCertificateSelectionCallback = (_, _, _, ofServer, issuers) =>
+        {
+            named = issuers;
+            return ofServer is null ? null : own;
+        };
+        Assert.True(await _port.Serves(client));
+        return named;
     }
 }
