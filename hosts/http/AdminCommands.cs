@@ -135,8 +135,8 @@ internal sealed class AdminCommands(ServerOptions options)
     private void Monitor(Source source, Utf8JsonWriter json)
     {
         var text = new Arena();
-        AdminMetrics.Write(options.Settings.Version, source.Server.Admin, new(text));
-        foreach (var line in (Encoding.UTF8.GetString(text.Written) + source.HostLines).Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        AdminMetrics.Write(options.Settings.Version, source.Server.Admin, Encoding.UTF8.GetBytes(source.HostLines), new(text));
+        foreach (var line in Encoding.UTF8.GetString(text.Written).Split('\n', StringSplitOptions.RemoveEmptyEntries))
             if (line["zk_".Length..].Split('\t') is [var name, var value])
                 Value(json, name, value);
     }

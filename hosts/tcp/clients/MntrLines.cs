@@ -2,7 +2,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>
 /// The file descriptor metrics for the mntr command. The kernel cannot query the OS, so the host supplies these lines, and the kernel
-/// appends them to its response.
+/// includes them in its response.
 /// </summary>
 internal static class MntrLines
 {

@@ -3,15 +3,23 @@ namespace Quorate.Kernel.Frontend;
 /// <summary>Implements the mntr command, which prints every metric in <see cref="Metrics"/> under its ZooKeeper name.</summary>
 internal static class AdminMetrics
 {
-    /// <summary>Writes all metrics that apply to the server.</summary>
-    public static void Write(string version, IAdminView view, AdminText text)
+    /// <summary>Writes all metrics that apply to the server, including the lines that the host has measured.</summary>
+    /// <remarks>ZooKeeper's standard keys come first, because its Nagios check reads only 2,048 bytes.</remarks>
+    public static void Write(string version, IAdminView view, ReadOnlySpan<byte> hostLines, AdminText text)
     {
         Name(text, "", "version").Add(version).Line();
         Name(text, "", "server_state").Add(view.Mode).Line();
         if (PeerStateOf(view.Mode) is { } state)
             Name(text, "", "peer_state").Add(state).Line();
+        text.Add(hostLines);
+        WriteTable(view, text, isOwn: false);
+        WriteTable(view, text, isOwn: true);
+    }
+
+    private static void WriteTable(IAdminView view, AdminText text, bool isOwn)
+    {
         foreach (var metric in Metrics.All)
-            if (metric.Read(view) is { } value)
+            if (metric.IsOwn == isOwn && metric.Read(view) is { } value)
                 Write(text, metric, value);
     }
 

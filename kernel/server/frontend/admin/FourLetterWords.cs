@@ -58,7 +58,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
             case "isro": text.Add(view.IsReadOnly ? "ro"u8 : "rw"u8); break;
             case "srvr": Version(view, text); Server(view, text); break;
             case "stat": Version(view, text); Clients(view, text, lists: maySee is not null); Server(view, text); break;
-            case "mntr": AdminMetrics.Write(settings.Version, view, text); text.Add(argument); break;
+            case "mntr": AdminMetrics.Write(settings.Version, view, argument, text); break;
             case "conf": Lines(settings.CurrentConfLines(view.Mode, view.DiskBytes), text); break;
             case "envi": Environment(text); break;
             case "cons": Connections(view, text, ConnectionForm.Full); break;

@@ -12,7 +12,7 @@ internal static class Metrics
 {
     private delegate ref T Field<T>(ServerStatistics statistics);
 
-    /// <summary>All metrics, in the order of mntr.</summary>
+    /// <summary>All metrics. mntr prints ZooKeeper's in this order, and then Quorate's own.</summary>
     public static IReadOnlyList<Metric> All { get; } =
     [
         Gauge("ephemerals_count", "quorate.znodes.ephemeral", "Ephemeral znodes.", view => view.EphemeralCount),
@@ -75,6 +75,7 @@ internal static class Metrics
         Member(
             "leader_uptime", "quorate.leader.uptime", "Time since the leader was elected.",
             ensemble => Milliseconds(ensemble.LeaderUptime), "ms", onlyLeader: true),
+        Sizes("proposal_size", "quorate.log.proposals.size", "Size of a proposed entry.", all => ref all.ProposalSize, onlyLeader: true),
 
         Summary("latency", "quorate.requests", "Requests, from arrival to reply.", all => all.Requests, MetricKind.Latency),
         Counter("packets_received", "quorate.packets.received", "Frames received from clients.", all => ref all.PacketsReceived),
@@ -128,7 +129,6 @@ internal static class Metrics
         Counter(
             "revalidate_count", "quorate.handshakes.forwarded", "ConnectRequests for an existing session forwarded by followers.",
             all => ref all.ForwardedResumes),
-        Sizes("proposal_size", "quorate.log.proposals.size", "Size of a proposed entry.", all => ref all.ProposalSize, onlyLeader: true),
 
         Summary("readlatency", "quorate.reads", "Reads, from arrival to reply; 0 if a read does not have to wait.", all => all.Reads),
         Summary("updatelatency", "quorate.updates", "Writes, from arrival to reply.", all => all.Updates),

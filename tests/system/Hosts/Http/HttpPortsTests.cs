@@ -65,7 +65,7 @@ public sealed class HttpPortsTests : IDisposable
         await client.GetStream().WriteAsync("mntr"u8.ToArray(), Cancel);
         using var answer = new StreamReader(client.GetStream());
         var text = await answer.ReadToEndAsync(Cancel);
-        Assert.Matches(@"\nzk_open_file_descriptor_count\t[1-9]\d+\nzk_max_file_descriptor_count\t[1-9]\d+\n$", text);
+        Assert.Matches(@"\nzk_open_file_descriptor_count\t[1-9]\d+\nzk_max_file_descriptor_count\t[1-9]\d+\n", text[..2048]);
     }
 
     [Fact]
