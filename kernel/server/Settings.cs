@@ -21,6 +21,9 @@ public sealed record Settings
     /// </summary>
     public IReadOnlyList<EnsembleMember> Ensemble { get; init; } = [];
 
+    /// <summary>Returns whether this server's own line configures it as an observer.</summary>
+    internal bool HasObserverLine() => Ensemble.Exists(line => line.Id == Id && line.IsObserver);
+
     /// <summary>
     /// Gets or initializes this member's priority, from 0 to 7. The leader transfers leadership to a healthy voter with a higher priority.
     /// </summary>

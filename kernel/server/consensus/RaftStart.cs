@@ -23,7 +23,7 @@ internal readonly record struct RaftStart
 
     /// <summary>
     /// Whether the stored state proves that no membership older than <see cref="Membership"/> included this server. This distinguishes a
-    /// server that is waiting to join from one that was removed.
+    /// server that is waiting to join from one that was removed. For an observer, it is enough that the state shows no such membership.
     /// </summary>
     public bool WasNeverMember { get; init; }
 

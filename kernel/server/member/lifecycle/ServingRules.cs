@@ -12,7 +12,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 {
     private readonly Raft _raft = context.Raft;
-    private readonly bool _hasObserverLine = context.Settings.Ensemble.Exists(line => line.Id == context.Settings.Id && line.IsObserver);
+    private readonly bool _hasObserverLine = context.Settings.HasObserverLine();
     private bool _hasJoinedWithLaxerRules;
 
     /// <summary>

@@ -288,12 +288,19 @@ internal sealed class ServerRecovery : IRecoverySink
         if (state.Ensemble == 0)
             _bootstrap.Begin(effects);
         else
-            _bootstrap.StartConsensus(state, WasNeverMember(state), effects);
+            _bootstrap.StartConsensus(state, CountsAsNeverMember(state), effects);
     }
 
     /// <summary>
-    /// Returns whether the disk proves that this server was never a member, and so was never removed. That requires the complete log: a
-    /// snapshot or corruption could hide an earlier membership that listed it.
+    /// Returns whether this server may assume that it was never a member, and so was never removed. Proving that requires the complete log:
+    /// a snapshot or corruption could hide an earlier membership that listed it.
     /// </summary>
-    private bool WasNeverMember(SuperblockState state) => !_wasListed && state.Snapshot.Number == 0 && state.RepairTarget.IsNone;
+    /// <remarks>
+    /// An observer needs no proof. As in ZooKeeper, it may run for good on its server line alone, and must survive restarts.
+    /// </remarks>
+    private bool CountsAsNeverMember(SuperblockState state)
+    {
+        var hasCompleteLog = state.Snapshot.Number == 0 && state.RepairTarget.IsNone;
+        return !_wasListed && (hasCompleteLog || _settings.HasObserverLine());
+    }
 }

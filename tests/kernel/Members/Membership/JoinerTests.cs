@@ -89,6 +89,32 @@ public sealed class JoinerTests : IDisposable
     }
 
     [Theory]
+    [InlineData(false, true), InlineData(true, false)]
+    public void An_observer_with_only_a_server_line_serves_after_a_restart_from_a_snapshot_unless_it_is_laxer(bool skipsAcls, bool serves)
+    {
+        var world = WorldWithJoiner(voters: 3, [], new(), members => members with { SkipAcl = skipsAcls }, isObserver: true);
+        RestartFromSnapshot(world, 4);
+        Assert.Equal(serves, OpensSession(world, 4));
+    }
+
+    [Fact]
+    public void An_observer_that_was_restarted_from_a_snapshot_stops_serving_when_it_is_removed()
+    {
+        var world = WorldWithJoiner(voters: 3, [], new(), isObserver: true);
+        RestartFromSnapshot(world, 4);
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig(ReconfigHelpers.Line(4, "observer"), leaving: null);
+        world.Run(LongEnough);
+        RestartFromSnapshot(world, 4);
+        Assert.True(world[4].Server.Raft.IsMember && OpensSession(world, 4));
+
+        world.Connect("remover", 1, isOperator: true);
+        world.Client("remover").Reconfig(null, leaving: "4");
+        world.Run(LongEnough);
+        Assert.False(OpensSession(world, 4));
+    }
+
+    [Theory]
     [InlineData(3), InlineData(4)]
     public void A_removed_server_serves_no_clients_even_after_restarts(int id)
     {
@@ -225,6 +251,15 @@ public sealed class JoinerTests : IDisposable
         world.Client("operator").Reconfig(ReconfigHelpers.Line(4), leaving: null);
         world.Run(LongEnough);
         Assert.True(world[4].Server.Raft.IsMember);
+    }
+
+    private static void RestartFromSnapshot(ServerWorld world, int id)
+    {
+        world[id].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        world.Run(LongEnough);
+        world.End(id, keeps: null);
+        world.Restart(id);
+        world.Run(LongEnough);
     }
 
     private static bool OpensSession(ServerWorld world, int id)
