@@ -76,6 +76,9 @@ internal sealed class MemberReport
     /// </summary>
     public bool HasOtherDisk { get; internal init; }
 
+    /// <summary>Whether the membership records no disk for this member yet, for example because it was added while it was down.</summary>
+    public bool HasNoDiskId { get; internal init; }
+
     /// <summary>
     /// Another member that has the same disk id, because both were started from copies of one data directory; null if there is none.
     /// </summary>

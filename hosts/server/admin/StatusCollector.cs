@@ -356,6 +356,7 @@ internal sealed class StatusCollector(
                 IsObserver = member.Member.IsObserver,
                 IsConnected = member.IsConnected,
                 HasOtherDisk = member.HasOtherDisk,
+                HasNoDiskId = member.HasNoDiskId,
                 SharesDiskIdWith = member.Member.Id == twin?.Member.Id ? member.SharesDiskIdWith?.Value : null,
                 HasOtherEnsemble = member.HasOtherEnsemble,
                 IsBehind = member.IsBehind,

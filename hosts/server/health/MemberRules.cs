@@ -86,6 +86,9 @@ internal static class MemberRules
         { HasOtherEnsemble: true } => Describe(
             ProblemKinds.OtherEnsemble, member, "belongs to another cluster and does not count toward the quorum.",
             "Check its address, and run quorate status on its machine."),
+        { HasOtherDisk: true, HasNoDiskId: true } => Describe(
+            ProblemKinds.OtherDisk, member, "does not count toward the quorum until a leader has recorded its data directory.",
+            "That happens automatically. If this persists, check that the other members have a leader, and that it can reach this one."),
         { HasOtherDisk: true } => Describe(
             ProblemKinds.OtherDisk, member, "is running with a different data directory than before and does not count toward the quorum.",
             AdviceForOtherDisk(member, status)),

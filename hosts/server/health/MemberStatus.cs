@@ -20,6 +20,9 @@ internal sealed record MemberStatus
     /// <summary>Whether the server with this id is running on a different data directory than the member had.</summary>
     public bool HasOtherDisk { get; init; }
 
+    /// <summary>Whether no data directory is recorded for the member yet, for example because it was added while it was down.</summary>
+    public bool HasNoDiskId { get; init; }
+
     /// <summary>
     /// The id of another member with the same disk id, because both started from copies of one data directory. The fix is to wipe a member,
     /// so this is set on only one member at a time, to keep the operator from wiping a majority.

@@ -208,6 +208,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             IsConnected = isConnected,
             SharesDiskIdWith = _raft.Membership.Members.Find(it => HaveOneDiskId(it, member))?.Id,
             HasOtherDisk = isConnected && member.HasOtherDisk(current),
+            HasNoDiskId = member.DiskId == 0,
             HasOtherEnsemble = sender.Ensemble != 0 ? !_raft.Recognizes(member.Id, sender)
                 : leader is not null && sender.DiskId != member.DiskId && bootstrap.HasInitialState(member.Id),
             IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),
