@@ -87,6 +87,18 @@ tests:
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateVoterMissing", instance="a"}', value: 1 }
 
+  - name: access settings that differ for longer than a rolling restart
+    interval: 1m
+    input_series:
+      - { series: 'quorate_differing_access{instance="a"}', values: '1x20' }
+      - { series: 'quorate_differing_access{instance="b"}', values: '0 2x19' }
+      - { series: 'quorate_differing_access{instance="c"}', values: '0x20' }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="QuorateAccessDiffers", alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{instance="a"}', value: 1 }
+
   - name: budgets that are nearly full
     interval: 1m
     input_series:

@@ -175,3 +175,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has not reloaded a changed certificate, secret or user list.'
           description: A restart may fail or isolate the member. Run quorate status on its host first.
+
+      - alert: QuorateAccessDiffers
+        expr: quorate_differing_access > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} and a connected server have different access settings.'
+          description: One of them may admit unauthorized clients. Run quorate status on its host, which names the setting.

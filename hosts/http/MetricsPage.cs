@@ -61,6 +61,9 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             "quorate_storage_problems", "Disk and file problems that put data at risk. See the log for details.",
             server.StorageAlarm.Count);
         text.Gauge(
+            "quorate_differing_access", "Connected servers whose access settings differ from this server's. See the log for details.",
+            server.AccessAlarm?.Count ?? 0);
+        text.Gauge(
             "quorate_rejected_reloads", "Certificates, secrets and user lists whose files changed but were not reloaded.",
             server.Files?.Values.Count(static value => value.Refusal is not null) ?? 0);
         if (server.Files?.FirstExpiry is { } expiry)

@@ -64,6 +64,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Tracks storage problems that put this server's data at risk.</summary>
     internal StorageAlarm StorageAlarm { get; } = new(options.Settings.Id, log);
 
+    /// <summary>Tracks the connected servers whose access settings differ from this server's; null before startup.</summary>
+    internal AccessAlarm? AccessAlarm { get; private set; }
+
     /// <summary>Tracks how far the audit log has been written.</summary>
     internal AuditCursor Audit { get; } = new();
 
@@ -166,15 +169,16 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped during startup.");
         }
         await TakePorts(runner, cancellationToken);
+        AccessAlarm = new(options, Queries, _mailbox, log);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
-            _connectionLimiter, services.Gate, Audit, Queries, StorageAlarm);
+            _connectionLimiter, services.Gate, Audit, Queries, StorageAlarm, AccessAlarm);
         if (settings.Autopilot && _links is not null)
         {
             host.Autopilot = new(settings.MembersFile, _links, _mailbox, log);
             _ = host.Autopilot.Run(_kernel.Ended);
         }
         host.Start(_kernel.Ended);
-        var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
+        var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files, AccessAlarm);
         Operators = new(Queries, _mailbox, _folder, collector);
         host.Control = _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();

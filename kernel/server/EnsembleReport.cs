@@ -112,6 +112,11 @@ internal sealed class MemberReport
     public MemberState? State { get; internal init; }
 }
 
+/// <summary>A connected server and its host's description of its machine.</summary>
+/// <param name="Id">The id of the server.</param>
+/// <param name="Report">The last description that it has sent on the current link; empty if it has sent none.</param>
+internal readonly record struct PeerHost(ServerId Id, byte[] Report);
+
 /// <summary>A connection to another voter whose round-trip time has stayed far above its usual minimum.</summary>
 /// <param name="To">The id of the voter at the other end.</param>
 /// <param name="RoundTrip">The mean round trip of the last few seconds.</param>

@@ -17,7 +17,7 @@ public enum InputKind : byte
     ClientFrame,
     /// <summary>
     /// A four-letter word sent instead of a client's first frame; the bytes are the word and its arguments. For mntr, the host can add its
-    /// own lines, which are appended to the response.
+    /// own lines, which are included in the response.
     /// </summary>
     ClientFourLetterWord,
     /// <summary>A client connection was closed by either side. This is the last input for that connection.</summary>
@@ -119,6 +119,11 @@ public enum OperatorRequest : ulong
     /// server ID. Resend this request periodically.
     /// </summary>
     ConfirmAddresses = 16,
+    /// <summary>
+    /// Query connected servers for their <see cref="DescribeHost"/> descriptions. Each payload byte is a server ID. Unlike
+    /// <see cref="AskMembers"/>, this request keeps the earlier responses.
+    /// </summary>
+    AskHosts = 17,
 }
 
 /// <summary>Represents a timestamped server input. It is valid only during the step that receives it.</summary>

@@ -237,11 +237,12 @@ internal static class MembersCommand
             if (ChangeRules.CheckClientPort(status, server) is { } obstacle)
                 return Attempt.Blocked(obstacle);
 
-        var differences = status.Problems
-            .Where(static problem => problem.Is(ProblemKinds.SettingsDiffer) || problem.Is(ProblemKinds.ClientAddressDiffers))
-            .Select(static problem => problem.Text);
-        return Attempt.Done(joining.Select(server => DescribeAdded(server, before, status)).Concat(differences));
+        return Attempt.Done(joining.Select(server => DescribeAdded(server, before, status)).Concat(Differences(status)));
     }
+
+    private static IEnumerable<string> Differences(ServerStatus status) => status.Problems
+        .Where(static problem => problem.Is(ProblemKinds.SettingsDiffer) || problem.Is(ProblemKinds.ClientAddressDiffers))
+        .Select(static problem => problem.Text);
 
     /// <summary>
     /// Returns the success message for an added member, including the configuration changes that the operator still has to make.
@@ -362,7 +363,7 @@ internal static class MembersCommand
                 + "restored one. If this persists, run quorate status on its host.");
         if (MemberRules.Explain(replaced, status) is { } problem)
             return Attempt.Blocked(new("The new server was accepted.", problem));
-        return Attempt.Done([$"Member {id} has rejoined the cluster."]);
+        return Attempt.Done([$"Member {id} has rejoined the cluster.", .. Differences(status)]);
     }
 
     /// <summary>

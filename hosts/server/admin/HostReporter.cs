@@ -11,10 +11,10 @@ namespace Quorate.Hosts.Embedded;
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
     ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, SocketGate admission, AuditCursor audit,
-    KernelQueries queries, StorageAlarm alarm)
+    KernelQueries queries, StorageAlarm alarm, AccessAlarm access)
 {
     private const long MiB = 1 << 20;
-    private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
+    private const int RoundsPerComparison = 2, RoundsPerWrite = 3, RoundsPerLookup = 10;
 
     public static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -138,6 +138,20 @@ internal sealed class HostReporter(
             lock (_gate)
                 _status = status;
             Describe();
+            if (round % RoundsPerComparison == 0)
+                CompareAccess();
+        }
+    }
+
+    private void CompareAccess()
+    {
+        try
+        {
+            access.Update(access.Compare().GetAwaiter().GetResult());
+        }
+        catch (ServerEndedException)
+        {
+            // The next round ends the loop.
         }
     }
 

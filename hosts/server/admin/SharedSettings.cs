@@ -49,7 +49,7 @@ internal static class SharedSettings
             ["superUser"] = List(own.SuperSasl),
             ["allowSaslFailedClients"] = own.ServesAfterFailedSasl,
             ["X509AuthenticationProvider.superUser"] = own.SuperX509,
-            ["DigestAuthenticationProvider.superDigest"] = Hash([own.SuperDigest]),
+            [SettingIds.SuperDigest] = Hash([own.SuperDigest]),
             ["DigestAuthenticationProvider.digestAlg"] = own.DigestAlgorithm,
             ["DigestAuthenticationProvider.enabled"] = own.DigestEnabled,
             ["sslQuorum"] = options.Peers is { Tls: not null, DialsPlain: false },

@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Embedded;
 /// </summary>
 internal sealed class StatusCollector(
     KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, HostReporter host, ServerOptions options,
-    ServerListeners listeners, PeerLinks? links, FileReloader files)
+    ServerListeners listeners, PeerLinks? links, FileReloader files, AccessAlarm access)
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2), LookupTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500), LookInterval = TimeSpan.FromMilliseconds(5);
@@ -124,6 +124,8 @@ internal sealed class StatusCollector(
 
     private async Task<ServerStatus> Inquire()
     {
+        // This also asks any non-member that has just connected, so that its settings arrive along with the members' answers.
+        await access.Compare();
         await CollectAnswers();
         var (report, list, sessions, guessable, znodes, isStopped) = await queries.Ask(static server => (server.ReportEnsemble(),
             server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
@@ -158,6 +160,7 @@ internal sealed class StatusCollector(
             .. ofMachine.Select(AtThisServer),
             SettingRules.RefusedSecret(status.Members),
             .. SettingRules.Differences(status.Members),
+            .. SettingRules.CheckNonMembers(status, await access.Compare()),
             .. EnsembleRules.CheckLimits(report.Used, report.Limits, status.Members, nextLimits),
             .. CapacityRules.CheckState(report.Used, report.Limits),
             .. CapacityRules.CheckClients(status.Members),
@@ -341,7 +344,7 @@ internal sealed class StatusCollector(
             Term = report.Term.Value,
             RollbackWindowEnd = rollbackWindowEnd > DateTimeOffset.UtcNow ? rollbackWindowEnd : null,
             Missing = report.Missing,
-            IsConfiguredAsObserver = options.Settings.Ensemble.Any(line => line.Id == report.Id && line.IsObserver),
+            IsConfiguredAsObserver = options.Settings.HasObserverLine(),
             FailuresSurvived = report.FailuresSurvived is { } survived ? Math.Max(0, survived - unusable) : null,
             MembersFile = options.Settings.MembersFile,
             DataDir = folder.Path,

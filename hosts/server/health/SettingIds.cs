@@ -13,6 +13,7 @@ internal static class SettingIds
     public const string OwnSecret = "own-secret";
     public const string ClientHost = "clientPortAddress";
     public const string RequiredSchemes = "required-schemes";
+    public const string SuperDigest = "DigestAuthenticationProvider.superDigest";
     public const string MemberAuthority = "member-authority";
     public const string ClientAuthority = "client-authority";
 

@@ -3,6 +3,8 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The status rules that detect settings and secrets that differ between members although they must match.</summary>
 internal static class SettingRules
 {
+    private static readonly string[] OfAccess = ["quorate.closed", SettingIds.RequiredSchemes, "skipACL", "ssl.clientAuth"];
+
     /// <summary>Returns a problem for each setting that differs among the members that reported it.</summary>
     public static IEnumerable<Problem> Differences(IEnumerable<MemberStatus> members)
     {
@@ -44,14 +46,26 @@ internal static class SettingRules
     }
 
     /// <summary>Returns the name of an access control setting that differs between two servers; null for none.</summary>
-    public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other)
-    {
-        string[] ofAccess = ["quorate.closed", SettingIds.RequiredSchemes, "skipACL", "ssl.clientAuth"];
-        foreach (var id in ofAccess)
-            if (own.TryGetValue(id, out var value) && other?.GetValueOrDefault(id) is { } otherValue && value != otherValue)
-                return SettingIds.Describe(id).Name;
-        return null;
-    }
+    public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other) =>
+        Array.Find(OfAccess, id => Differs(id, own, other)) is { } found ? SettingIds.Describe(found).Name : null;
+
+    /// <summary>
+    /// Returns the ids of all access control settings that differ between two servers. Unlike <see cref="FindOtherAccess"/>, this includes
+    /// the superuser's password, which is worth reporting but does not keep a server from being added.
+    /// </summary>
+    public static string[] CompareAccess(Dictionary<string, string> own, Dictionary<string, string> other) =>
+        [.. OfAccess.Append(SettingIds.SuperDigest).Where(id => Differs(id, own, other))];
+
+    /// <summary>
+    /// Returns a problem for each access control setting that differs between this server and a connected one, if either is not a member.
+    /// <see cref="Differences"/> compares the members.
+    /// </summary>
+    public static IEnumerable<Problem> CheckNonMembers(ServerStatus status, IEnumerable<AccessDifference> compared) =>
+        from difference in compared
+        where status.Self is null || status.Members.All(member => member.Id != difference.Server)
+        from id in difference.Settings
+        group difference.Server by id into servers
+        select NonMemberDiffers(servers.Key, servers);
 
     /// <summary>
     /// Returns a problem if the address on which the given member listens for clients differs from its client address in the member list.
@@ -87,6 +101,19 @@ internal static class SettingRules
 
     /// <summary>Describes how the server lines of this server differ from the member list.</summary>
     public static Problem LinesDiffer(string disagreement) => ProblemKinds.ServerLinesDiffer.With(disagreement);
+
+    private static bool Differs(string id, Dictionary<string, string> own, Dictionary<string, string>? other) =>
+        own.TryGetValue(id, out var value) && other?.GetValueOrDefault(id) is { } otherValue && value != otherValue;
+
+    private static Problem NonMemberDiffers(string id, IEnumerable<int> servers)
+    {
+        var (name, keys) = SettingIds.Describe(id);
+        return ProblemKinds.SettingsDiffer.With(
+            $"This server and server {string.Join(", ", servers)} disagree on {name}. "
+            + "Even a server that is not a member receives all data, and may admit unauthorized clients.",
+            "Stop the server that is not a member, or restart it with the members' setting. "
+            + $"During a rolling restart, run: quorate status --changing {keys[0]}").WhileChanging(keys);
+    }
 
     private static bool IsSingleAddress(string host) => IPAddress.IsValid(host) && !ListenAddress.IsAny(host);
 

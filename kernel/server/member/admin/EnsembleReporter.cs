@@ -15,6 +15,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 
     private readonly Raft _raft = context.Raft;
     private readonly MemberState?[] _responses = new MemberState?[byte.MaxValue + 1];
+    // The last host report on each peer's current link. Unlike the responses, these survive a new status query.
+    private readonly byte[]?[] _peerHosts = new byte[]?[byte.MaxValue + 1];
     private byte[] _hostReport = [];
 
     private MemberState OwnState => new(
@@ -35,7 +37,11 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     /// <summary>
     /// Discards a peer's cached status when its link changes, since the peer may have restarted with a different release.
     /// </summary>
-    public void LinkChanged(ServerId peer) => _responses[peer.Value] = null;
+    public void LinkChanged(ServerId peer)
+    {
+        _responses[peer.Value] = null;
+        _peerHosts[peer.Value] = null;
+    }
 
     /// <summary>Asks the connected members for their state.</summary>
     public void Ask(Effects effects)
@@ -49,8 +55,27 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     public void Ask(ServerId id, Effects effects)
     {
         _responses[id.Value] = null;
+        Query(id, effects);
+    }
+
+    /// <summary>Asks a connected server for its state, but keeps its last response, which a status command may be about to read.</summary>
+    public void Query(ServerId id, Effects effects)
+    {
         if (context.Links.IsUp(id))
             context.Links.Send(id, PeerKind.StateQuery, [], effects);
+    }
+
+    /// <summary>Returns the connected servers that have this cluster's data, whether or not they are members.</summary>
+    public List<PeerHost> PeerHosts()
+    {
+        var hosts = new List<PeerHost>();
+        for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
+        {
+            var sender = context.Links.SenderOf(peer);
+            if (sender.Ensemble != 0 && _raft.Recognizes(peer, sender))
+                hosts.Add(new(peer, _peerHosts[peer.Value] ?? []));
+        }
+        return hosts;
     }
 
     /// <summary>Sends the state of this member to another.</summary>
@@ -81,7 +106,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         var connections = fields.UInt();
         var rest = body[HeaderBytes..];
         var mode = Encoding.ASCII.GetString(TakeWithLength(ref rest));
-        _responses[from.Value] = new(mode, new(applied), (int)connections, (long)disk)
+        var state = new MemberState(mode, new(applied), (int)connections, (long)disk)
         {
             Format = fields.UInt(),
             NewestFormat = fields.UInt(),
@@ -90,6 +115,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Behind = TakeWithLength(ref rest),
             HostReport = rest.Length <= HostReportBytesMax ? rest.ToArray() : [],
         };
+        _responses[from.Value] = state;
+        _peerHosts[from.Value] = state.HostReport;
     }
 
     private static byte[] WithLength(byte[] bytes) => [(byte)bytes.Length, .. bytes];

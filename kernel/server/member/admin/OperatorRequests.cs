@@ -41,6 +41,10 @@ internal sealed class OperatorRequests(
             case OperatorRequest.AskMembers:
                 reporter.Ask(effects);
                 break;
+            case OperatorRequest.AskHosts:
+                foreach (var peer in bytes)
+                    reporter.Query(new(peer), effects);
+                break;
             case OperatorRequest.DescribeHost:
                 reporter.DescribeHost(bytes);
                 break;

@@ -185,6 +185,35 @@ public class EnsembleReportTests
         var members = Report(world, 1).Members;
         Assert.Equal(2, members.Count(static member => member.Member.Id.Value > 3));
         Assert.All(members, static member => Assert.Null(member.SharesDiskIdWith));
+        Assert.Equal([false, false, false, true, true], members.Select(static member => member.HasNoDiskId));
+    }
+
+    [Fact]
+    public void A_peers_host_report_survives_a_status_query_but_not_its_link()
+    {
+        var world = World();
+        world[3].Step(InputKind.Operator, (ulong)OperatorRequest.DescribeHost, [7]);
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.AskHosts, [3]);
+        world.Settle();
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.AskMembers, []);
+        Assert.Equal([7], ReportOfThird());
+
+        world.End(3, keeps: null);
+        world.Restart(3);
+        world.Run(SyncTimeout);
+        Assert.Empty(ReportOfThird());
+
+        byte[] ReportOfThird() => world[2].Server.PeerHosts.Single(static host => host.Id.Value == 3).Report;
+    }
+
+    [Fact]
+    public void Asking_for_host_reports_keeps_the_responses_to_a_status_query()
+    {
+        var world = World();
+        Assert.True(Report(world, 1).IsComplete);
+        world.Suspend(2);
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.AskHosts, [2]);
+        Assert.True(world[1].Server.ReportEnsemble().IsComplete);
     }
 
     private static ServerWorld World(int voters = 3, int observers = 0)

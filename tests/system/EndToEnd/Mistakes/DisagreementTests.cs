@@ -32,6 +32,43 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Recovers(at: 1, "same setting");
     }
 
+    [Fact]
+    public async Task A_replaced_member_with_other_access_settings_is_reported_by_the_command_the_log_and_the_gauge()
+    {
+        await _operator.SetUp();
+        await _operator[3].Empty();
+        _operator[3].Settings["skipACL"] = "yes";
+        await _operator[3].Start();
+        var (code, output, errors) = await QuorateProcess.Run(
+            TestContext.Current.CancellationToken, "members", "replace", "3", "--dir", _operator[1].Config);
+        Assert.True(code == 0, errors);
+        Assert.Contains("disagree on skipACL", output, StringComparison.Ordinal);
+        await GaugesAre(1, 1, 2);
+
+        await _operator[3].Stop();
+        await GaugesAre(0, 0);
+        await _operator[3].Start();
+        await GaugesAre(1, 1);
+        Assert.Single(_operator[1].Log.All, static line => line.Contains("Server 3 and this server disagree", StringComparison.Ordinal));
+
+        _operator[3].Settings.Remove("skipACL");
+        await _operator[3].Start();
+        await _operator[1].Log.Has("Server 3 and this server now have the same", TestContext.Current.CancellationToken);
+        await GaugesAre(0, 0, 0);
+    }
+
+    [Fact]
+    public async Task A_non_member_with_another_superuser_password_is_reported_on_both_sides_but_can_be_added()
+    {
+        await _operator.StartThree();
+        _operator[4].Settings[SettingIds.SuperDigest] = Super;
+        await _operator[4].Start();
+        await GaugesAre(1, 1, 1, 3);
+        await _operator.Finds(at: 2, "settings-differ", changing: SettingIds.SuperDigest, quoting: "server 4");
+        await _operator.Finds(at: 4, "settings-differ", changing: SettingIds.SuperDigest, quoting: "server 1, 2, 3");
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+    }
+
     [Theory]
     [InlineData("quorate.maxZnodes", 16), InlineData("quorate.maxSessions", 1)]
     public async Task Status_fails_on_a_reached_limit_unless_told_that_it_is_being_changed(string key, int limit)
@@ -520,4 +557,8 @@ public sealed class DisagreementTests : IAsyncDisposable
             """)).Build();
         return new() { Id = id, PeerAddress = "", ClientAddress = "", Host = new(0, null, null, 0, SharedSettings.Of(options, files, [])) };
     }
+
+    /// <summary>Waits until the first machines report the given numbers of servers with different access settings.</summary>
+    private Task GaugesAre(params int[] expected) => _operator.Until(async () =>
+        (await Task.WhenAll(expected.Select((_, i) => _operator[i + 1].DifferingAccess()))).SequenceEqual(expected));
 }

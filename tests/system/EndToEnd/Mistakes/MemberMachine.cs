@@ -1,5 +1,8 @@
 using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
 using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Http;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts.Tcp;
 
@@ -89,6 +92,14 @@ internal sealed class MemberMachine : IAsyncDisposable
     private string MyIdFile => Path.Combine(Data, "myid");
 
     public OperatorQueries Queries => _running!.Server.Operators!;
+
+    /// <summary>Returns the value of the gauge quorate_differing_access on the server's metrics page.</summary>
+    public async Task<int> DifferingAccess()
+    {
+        var page = await new MetricsPage(new() { DataDir = Data }, _running!.Server).Make(null);
+        var gauge = Regex.Match(Encoding.UTF8.GetString(page.Body.Span), @"\nquorate_differing_access (\d+)\n");
+        return int.Parse(gauge.Groups[1].Value, CultureInfo.InvariantCulture);
+    }
 
     public Task<ServerStatus> Status() => Queries.Status();
 

@@ -55,6 +55,31 @@ public sealed class RuleTests
     }
 
     [Theory]
+    [InlineData(1), InlineData(null)]
+    public void A_member_that_was_added_while_it_was_down_gets_no_advice_about_a_previous_directory(int? leader)
+    {
+        var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true, HasNoDiskId = true }) with { Leader = leader };
+        var problem = Assert.Single(EnsembleRules.Check(status, null, []), static problem => problem.Code is "other-disk");
+        Assert.DoesNotMatch("mount|previous|before|replace", problem.Text);
+    }
+
+    [Theory]
+    [InlineData("quorate.closed", true), InlineData(SettingIds.RequiredSchemes, true), InlineData("skipACL", true)]
+    [InlineData("ssl.clientAuth", true), InlineData(SettingIds.SuperDigest, false)]
+    public void Each_access_setting_is_compared_but_the_superusers_password_does_not_block_adding_a_server(string id, bool blocks)
+    {
+        Dictionary<string, string> own = new() { [id] = "a", ["forceSync"] = "yes" }, other = new() { [id] = "b", ["forceSync"] = "no" };
+        Assert.Equal([id], SettingRules.CompareAccess(own, other));
+        Assert.Empty(SettingRules.CompareAccess(own, []));
+        Assert.Equal(blocks, SettingRules.FindOtherAccess(own, other) is not null);
+    }
+
+    [Theory]
+    [InlineData(1, 4, 1), InlineData(4, 1, 1), InlineData(1, 2, 0)]
+    public void An_access_difference_is_a_separate_problem_only_if_one_of_the_servers_is_not_a_member(int own, int other, int problems) =>
+        Assert.Equal(problems, SettingRules.CheckNonMembers(Facts.Healthy with { Id = own }, [new(other, ["skipACL"])]).Count());
+
+    [Theory]
     [InlineData(false, "link-missing"), InlineData(true, "member-unreachable")]
     public void A_disconnected_member_that_keeps_up_with_the_leader_is_reported_as_a_missing_link(bool isBehind, string code) =>
         Assert.Equal(code, MemberRules.Check(Facts.Absent with { IsBehind = isBehind }, Facts.Healthy with { Id = 3 })?.Code);
