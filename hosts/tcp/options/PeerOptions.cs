@@ -52,7 +52,10 @@ public sealed record PeerOptions
     /// </summary>
     public bool Insecure { get; init; }
 
-    /// <summary>The limit on unsent bytes queued for one peer. If it is exceeded, the link is closed and then reconnected.</summary>
+    /// <summary>
+    /// The limit on unsent bytes queued for one peer, in addition to the link's largest frame. If it is exceeded, the link is closed and
+    /// then reconnected.
+    /// </summary>
     internal long UnsentBytesMax { get; init; } = 32 << 20;
 
     /// <summary>The real time between two keepalive checks of a link. Only tests change it.</summary>

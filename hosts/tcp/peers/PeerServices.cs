@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Limits">The limits of the server.</param>
 /// <param name="Mailbox">The input queue of the kernel thread.</param>
 /// <param name="FrameBytesMax">The largest frame.</param>
-/// <param name="UnsentBytesMax">The largest number of unsent bytes. Above it, the link is closed.</param>
+/// <param name="UnsentBytesMax">The limit on unsent bytes, in addition to a link's largest frame. Above it, the link is closed.</param>
 /// <param name="SilenceTimeout">A connection is closed if sent data stay unacknowledged for this long.</param>
 /// <param name="Log">The log.</param>
 /// <param name="LogLimiter">Limits repeated log messages.</param>

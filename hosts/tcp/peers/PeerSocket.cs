@@ -97,6 +97,9 @@ internal sealed class PeerSocket(
         Span<byte> head = stackalloc byte[PeerFrames.HeadLength];
         BinaryPrimitives.WriteInt32LittleEndian(head, frame.Length);
         _sends++;
+        // One entry can exceed the limit by itself, and the heartbeat behind it must not close the link. This member's own limits do not
+        // bound its size, because it may have been proposed under a larger jute.maxbuffer.
+        Output.Budget.RaiseConnectionMax(services.UnsentBytesMax + frame.Length);
         if (Output.Append(head, frame) || _endReason is not null)
             return;
         HostMeters.SlowPeers.Add(1);

@@ -8,6 +8,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class OutputBudget(long congestion, long each, long all)
 {
     private long _unsentBytes, _overheadBytes;
+    private long _connectionMax = each;
 
     /// <summary>
     /// The limit on <see cref="RetainedBytes"/>. Above it, the clients that have gone longest without reading their replies are
@@ -43,11 +44,14 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     /// </summary>
     public bool Take(long already, int bytes)
     {
-        if (already > each)
+        if (already > _connectionMax)
             return false;
         Interlocked.Add(ref _unsentBytes, bytes);
         return true;
     }
+
+    /// <summary>Raises the limit on a connection's unsent bytes to at least the given value. Kernel thread only.</summary>
+    public void RaiseConnectionMax(long bytes) => _connectionMax = Math.Max(_connectionMax, bytes);
 
     /// <summary>Releases the budget for bytes that have been sent or discarded.</summary>
     public void Give(int bytes) => Interlocked.Add(ref _unsentBytes, -bytes);

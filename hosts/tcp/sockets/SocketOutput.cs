@@ -60,6 +60,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
 
     long IEvictable.WaitsSince { get; set; }
 
+    public OutputBudget Budget => budget;
+
     /// <summary>Whether data was appended since the last flush. Kernel thread only.</summary>
     public bool Unflushed { get; set; }
 

@@ -140,7 +140,8 @@ public sealed class PeerLinksTests : IDisposable
             one.Send(two, new byte[1 << 20]);
             most = Math.Max(most, one.UnsentBytes(two));
         }
-        Assert.InRange(most, 1, Bound + (1 << 20) + PeerFrames.HeadLength);
+        // The limit includes the link's largest frame, and the last frame that is accepted may exceed it.
+        Assert.InRange(most, 1, Bound + (2 << 20) + PeerFrames.HeadLength);
         Assert.StartsWith(
             "Information: Disconnected from member 2", await one.Log.Has("it is not reading its input", Cancel), StringComparison.Ordinal);
         two.IsPaused = false;
@@ -151,6 +152,21 @@ public sealed class PeerLinksTests : IDisposable
             await Task.Delay(5, Cancel);
         // Poll, because the sender may update its count of unsent bytes only after the receiver already has the frame.
         Assert.True(SpinWait.SpinUntil(() => one.UnsentBytes(two) == 0, TimeSpan.FromSeconds(60)));
+    }
+
+    [Fact]
+    public async Task A_frame_larger_than_UnsentBytesMax_does_not_close_the_link_when_another_follows_it()
+    {
+        const int Bound = 1 << 20, Large = 24 << 20;
+        var one = Own(new TestPeer(1, new() { Listen = TestPeer.Loopback(0), UnsentBytesMax = Bound }, frameBytesMax: Large));
+        var two = Own(new TestPeer(2, frameBytesMax: Large));
+        Start(one, two);
+        await one.Until(InputKind.PeerConnected, two, 1, Cancel);
+        one.Send(two, new byte[Large], [9]);
+        while (two.Of(one) is not [.., { Bytes: [9] }] && one.Of(two) is [_])
+            await Task.Delay(5, Cancel);
+        Assert.Equal([InputKind.PeerConnected], one.Of(two).Select(static e => e.Kind));
+        Assert.Equal(Large, two.Of(one)[1].Bytes.Length);
     }
 
     [Fact]
