@@ -104,11 +104,13 @@ internal static class PeerText
         return text.ToString();
     }
 
-    private static string Portion(SnapshotPortion portion) =>
-        $"snapshot {portion.Snapshot} up to entry {portion.Position.Index}: bytes from {portion.Offset} of {portion.SnapshotBytes}";
+    private static string Portion(SnapshotPortion portion) => portion.IsProbe
+        ? "snapshot probe"
+        : $"snapshot {portion.Snapshot} up to entry {portion.Position.Index}: bytes from {portion.Offset} of {portion.SnapshotBytes}";
 
     private static string Progress(SnapshotProgressReport report) => report.Response switch
     {
+        _ when report.Snapshot >= SnapshotPortion.FirstProbe => "reply to a snapshot probe",
         PortionResponse.Continue => $"snapshot {report.Snapshot}: continue at {report.Wanted}",
         PortionResponse.Done => $"snapshot {report.Snapshot}: complete",
         _ => $"snapshot {report.Snapshot}: aborted",

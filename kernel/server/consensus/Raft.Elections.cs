@@ -56,6 +56,7 @@ internal sealed partial class Raft
     public void Linked(ServerId peer, bool up, ClockReading now)
     {
         _peers.Linked(peer, up);
+        _repair.ForgetSent(peer);
         var waitsForElection = Role == Role.Follower && Leader == default && !_isPreVoting;
         if (Role == Role.Leader)
             LinkedAsLeader(peer, up, now);

@@ -60,9 +60,8 @@ internal sealed class LeaderTracker(
     /// </summary>
     public void LinkChanged(ServerId peer)
     {
-        if (peer != _raft.Leader)
-            return;
-        proposals.Forwarder.Resend();
-        context.Front.TouchReports.GiveUp();
+        proposals.Forwarder.LinkChanged(peer);
+        if (peer == _raft.Leader)
+            context.Front.TouchReports.GiveUp();
     }
 }

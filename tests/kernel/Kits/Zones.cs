@@ -14,7 +14,8 @@ internal sealed class Zones
 
     private readonly PriorityQueue<FrameInFlight, (long At, int Order)> _inTransit = new();
     private readonly Dictionary<(ServerId, ServerId), Instant> _lineFreeAt = [];
-    private int _frames;
+    private readonly Queue<FrameInFlight> _unread = new();
+    private int _frames, _paused;
 
     /// <summary>Starts a cluster with one member for each of the given election priorities, and makes member 3 its leader.</summary>
     public Zones(int[] priorities, int observers = 0, Settings? settings = null, Limits? limits = null)
@@ -85,9 +86,29 @@ internal sealed class Zones
             if (until?.Invoke() == true)
                 return;
             World.Wait(Instant.Later(arrives ? new(first.At) : next, World.Now) - World.Now);
-            if (arrives && _inTransit.Dequeue() is var flight && World[flight.From.Value].IsUp)
-                World.Deliver(flight);
+            if (arrives)
+                Arrive(_inTransit.Dequeue());
         }
+    }
+
+    /// <summary>Suspends a member for the given duration. It then reads the frames that have arrived meanwhile.</summary>
+    public void Pause(int id, TimeSpan span)
+    {
+        World.Suspend(id);
+        _paused = id;
+        Run(span);
+        _paused = 0;
+        World.Resume(id, stoodStill: false);
+        while (_unread.TryDequeue(out var flight))
+            Arrive(flight);
+    }
+
+    private void Arrive(FrameInFlight flight)
+    {
+        if (flight.To.Value == _paused)
+            _unread.Enqueue(flight);
+        else if (World[flight.From.Value].IsUp)
+            World.Deliver(flight);
     }
 
     private void Send(FrameInFlight flight)

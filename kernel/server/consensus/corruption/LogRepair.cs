@@ -8,7 +8,15 @@ namespace Quorate.Kernel.Consensus;
 /// </summary>
 internal sealed class LogRepair(EntryLog log, SeededRandom random)
 {
-    private readonly bool[] _awaitsJournal = new bool[byte.MaxValue + 1];   // indexed by the id of the member that requested a repair
+    /// <summary>The rate of the slowest link that repair entries cross only once: 1 Mbit/s, less a margin for other traffic.</summary>
+    private const int SlowLinkBytesPerMillisecond = 100;
+
+    /// <summary>The longest delay before lost repair entries are resent. A frame of the default size crosses a slow link sooner.</summary>
+    private static readonly TimeSpan TransitMax = TimeSpan.FromSeconds(20);
+
+    // Both are indexed by the id of the member that requested a repair.
+    private readonly bool[] _awaitsJournal = new bool[byte.MaxValue + 1];
+    private readonly (LogIndex First, Instant ArrivesBy)[] _sent = new (LogIndex, Instant)[byte.MaxValue + 1];
 
     /// <summary>The last entry that this member may have acknowledged and lost.</summary>
     public RepairTarget Target { get; private set; }
@@ -74,6 +82,22 @@ internal sealed class LogRepair(EntryLog log, SeededRandom random)
     public bool AwaitsJournal(ServerId member) => _awaitsJournal[member.Value];
 
     public void SetAwaitsJournal(ServerId member, bool awaits) => _awaitsJournal[member.Value] = awaits;
+
+    /// <summary>
+    /// Returns whether the entries from <paramref name="first"/> on may still be on their way to the given member. That member repeats its
+    /// request after each election timeout, and answering every copy would flood a slow link.
+    /// </summary>
+    public bool MayBeInTransit(ServerId member, LogIndex first, Instant now) =>
+        first == _sent[member.Value].First && now < _sent[member.Value].ArrivesBy;
+
+    public void RecordSent(ServerId member, LogIndex first, int bytes, Instant now)
+    {
+        var transit = TimeSpan.FromMilliseconds(bytes / SlowLinkBytesPerMillisecond);
+        _sent[member.Value] = (first, now + (transit < TransitMax ? transit : TransitMax));
+    }
+
+    /// <summary>Forgets the entries sent to the given member, because a link loses its frames when it closes.</summary>
+    public void ForgetSent(ServerId member) => _sent[member.Value] = default;
 
     public void ForgetRequests() => Array.Clear(_awaitsJournal);
 }

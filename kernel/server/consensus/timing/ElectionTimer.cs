@@ -42,6 +42,9 @@ internal sealed partial class ElectionTimer(Settings settings, SeededRandom rand
         }
     }
 
+    /// <summary>Returns whether this leader, in this term, is the last one that was heard from, however long ago.</summary>
+    public bool IsLastLeader(ServerId leader, Term term) => _lastHeard == (leader, term);
+
     /// <summary>Returns whether the election timer has expired, without waiting for received frames that are still queued.</summary>
     public bool HasElapsed(Instant now) => now >= _electionAt;
 

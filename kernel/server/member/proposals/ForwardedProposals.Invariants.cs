@@ -7,7 +7,7 @@ internal sealed partial class ForwardedProposals
         Invariant.Holds(0 <= _sent && _sent <= Count && 0 <= _logged && _logged <= Count);
         Invariant.Holds(_takenBack.Count == 0 && _missedThrough <= _lastTicket);
         Invariant.Holds(IsEmpty || !_proposals.Peek(0).IsDone);
-        Invariant.Holds(!IsUnderWay || Since <= now);
+        Invariant.Holds(!IsUnderWay || (Since <= now && _proposals.Peek(_logged).IsUnderWay));
         CheckCounters();
         CheckTickets();
     }

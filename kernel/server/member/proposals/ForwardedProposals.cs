@@ -61,6 +61,9 @@ internal sealed partial class ForwardedProposals(Limits limits)
     /// <summary>Whether any proposal is still in flight, meaning that it has not appeared in this member's log yet.</summary>
     public bool IsUnderWay => _unlogged > 0;
 
+    /// <summary>The ticket of the oldest proposal in flight. Valid only while <see cref="IsUnderWay"/>.</summary>
+    public ulong OldestUnderWay => _proposals.Peek(_logged).Ticket;
+
     /// <summary>
     /// When the resend timer started. It restarts on each resend, and whenever the oldest in-flight proposal reaches the log.
     /// </summary>

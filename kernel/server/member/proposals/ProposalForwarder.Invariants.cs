@@ -3,8 +3,8 @@ namespace Quorate.Kernel.Members;
 internal sealed partial class ProposalForwarder
 {
     /// <summary>
-    /// Checks that proposals stay unsent only during the backoff after a rejection by the leader, and that a resend timer is running for
-    /// those in flight.
+    /// Checks that proposals stay unsent only during the backoff after a rejection by the leader, and that a resend timer or a loss
+    /// check is running for those in flight.
     /// </summary>
     public void CheckInvariants()
     {
@@ -14,6 +14,8 @@ internal sealed partial class ProposalForwarder
             return;
         if (HasUnsent)
             Invariant.Holds(now < _sendAt && _sendAt <= now + context.Settings.HeartbeatInterval && Deadline == _sendAt);
+        else if (IsChecking)
+            Invariant.Holds(readIndex.Confirmed < _check.Sync);
         else if (_proposals.IsUnderWay)
             Invariant.Holds(Deadline <= now + _raft.ElectionTimeout);
     }

@@ -8,8 +8,15 @@ namespace Quorate.Kernel.Members;
 /// Forwards this member's proposals to the leader, and resends any that may have been lost, until this member has applied them
 /// (docs/design/proposals.md#forwarded-proposals).
 /// </summary>
-internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings)
+internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle lifecycle, ReadIndex readIndex, OperatorWarnings warnings)
 {
+    /// <summary>A check whether an overdue proposal was lost (docs/design/proposals.md#lost-proposals).</summary>
+    /// <param name="Ticket">The proposal's ticket.</param>
+    /// <param name="Since">When its resend timer started. The check is obsolete once the timer restarts.</param>
+    /// <param name="Sync">The ReadIndex request that the check waits for.</param>
+    /// <param name="HasArrived">Whether an earlier request has shown that the proposal is no longer on its way to the leader.</param>
+    private readonly record struct LossCheck(ulong Ticket, Instant Since, ulong Sync, bool HasArrived);
+
     /// <summary>
     /// Scales the startup time into the first proposal ticket number. No process issues tickets this fast, so a later process starts above
     /// all tickets of an earlier one.
@@ -19,6 +26,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     private readonly Raft _raft = context.Raft;
     private readonly ForwardedProposals _proposals = new(context.Limits);
     private Instant _sendAt = Instant.Origin;   // the end of the backoff after the leader rejected proposals
+    private (ServerId Id, Term Term) _leader;   // the last established leader, even if this member no longer hears from it
+    private LossCheck _check;
 
     /// <summary>Whether proposals wait to be sent.</summary>
     public bool HasUnsent => _proposals.HasUnsent;
@@ -28,11 +37,11 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         lifecycle.IsServing && context.Leader.IsAnother && _proposals.HasRoom &&
         context.HardState.IsDurable(HardStateChange.Start);
 
-    /// <summary>When to next send or resend proposals; <c>Never</c> if none needs it, or there is no remote leader to send to.</summary>
+    /// <summary>When to next send proposals or check for a loss; <c>Never</c> if none needs it, or there is no remote leader.</summary>
     public Instant Deadline =>
         _proposals.IsEmpty || !context.Leader.IsAnother ? Instant.Never
         : _proposals.HasUnsent ? Instant.Later(_sendAt, context.Now.Instant)
-        : _proposals.IsUnderWay ? _proposals.Since + _raft.ElectionTimeout : Instant.Never;
+        : _proposals.IsUnderWay && !IsChecking ? _proposals.Since + _raft.ElectionTimeout : Instant.Never;
 
     /// <summary>The number of queue items accessed so far, which the simulator uses as a measure of CPU work.</summary>
     public long Visits => _proposals.Visits;
@@ -40,6 +49,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     public int Count => _proposals.Count;
 
     private bool IsOverdue => context.Now.Instant >= _proposals.Since + _raft.ElectionTimeout;
+
+    private bool IsChecking => _proposals.IsUnderWay && _check.Ticket == _proposals.OldestUnderWay && _check.Since == _proposals.Since;
 
     /// <summary>
     /// Seeds the ticket numbers from the wall clock, so that they differ from those of an earlier process that had the same incarnation
@@ -76,8 +87,8 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         // Keep waiting, because resending would fill that log with duplicates.
         if (IsOverdue && _raft.IsDiskStuck(context.Now))
             _proposals.WaitAgain(now);
-        if (!_proposals.HasUnsent && _proposals.IsUnderWay && (IsOverdue || _raft.TryConsume(Failpoint.ResendNow)))
-            _proposals.ResendUnlogged(now);
+        if (_proposals.IsUnderWay)
+            ResendIfLost(now);
         while (_proposals.HasUnsent && now >= _sendAt)
         {
             context.Links.Body.Clear();
@@ -87,6 +98,38 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         }
     }
 
+    /// <summary>
+    /// Resends the proposals in flight if the oldest is overdue, and is still missing after two consecutive syncs. A timeout alone would
+    /// flood a slow link with copies of what it is still delivering.
+    /// </summary>
+    private void ResendIfLost(Instant now)
+    {
+        if (!_proposals.HasUnsent && _raft.TryConsume(Failpoint.ResendNow))
+        {
+            _proposals.ResendUnlogged(now);
+            return;
+        }
+        if (!IsChecking)
+        {
+            if (IsOverdue)
+                _check = new(_proposals.OldestUnderWay, _proposals.Since, readIndex.Request(), HasArrived: false);
+            return;
+        }
+        if (readIndex.Confirmed < _check.Sync)
+            return;
+        if (!_check.HasArrived)
+        {
+            // The leader may have answered the first sync before it sent the proposal's entry.
+            _check = _check with { Sync = readIndex.Request(), HasArrived = true };
+            return;
+        }
+        // The entry may have arrived together with the response, so that it has not reached the journal yet.
+        for (var index = _raft.Applied.Next; index <= _raft.Log.Last; index = index.Next)
+            Logged(_raft.Log[index]);
+        if (IsChecking)
+            _proposals.ResendUnlogged(now);
+    }
+
     /// <summary>Schedules a resend after one heartbeat interval, because the leader had no space for the forwarded proposals.</summary>
     public void Refused()
     {
@@ -94,12 +137,26 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
         _sendAt = context.Now.Instant + context.Settings.HeartbeatInterval;
     }
 
-    /// <summary>Sends all proposals again, because the link to the leader has changed.</summary>
-    public void Resend() => _proposals.Resend(context.Now.Instant);
+    /// <summary>Sends all proposals again if the given peer is the leader, because a link loses its frames when it closes.</summary>
+    public void LinkChanged(ServerId peer)
+    {
+        if (peer == _leader.Id)
+            Resend();
+    }
 
-    /// <summary>Sends all proposals to a new leader.</summary>
+    private void Resend() => _proposals.Resend(context.Now.Instant);
+
+    /// <summary>
+    /// Sends all proposals to a new leader. A leader that is heard from again in the same term is not new: on a slow link, a large entry
+    /// delays its heartbeats for longer than an election timeout.
+    /// </summary>
     public void Restart()
     {
+        _check = default;   // a pending sync is abandoned when the leader is lost
+        var leader = (context.Leader.Id, _raft.Term);
+        if (leader.Id == default || leader == _leader)
+            return;
+        _leader = leader;
         Resend();
         _sendAt = context.Now.Instant;
     }
@@ -108,7 +165,7 @@ internal sealed partial class ProposalForwarder(ServerContext context, Lifecycle
     public void Clear() => _proposals.Clear();
 
     /// <summary>
-    /// Records that an entry was written to the journal. If it holds one of this member's proposals, that proposal is not resent.
+    /// Records that an entry has reached this member's log. If it holds one of this member's proposals, that proposal is not resent.
     /// </summary>
     public void Logged(in Entry entry)
     {

@@ -5,7 +5,7 @@ internal sealed class ProposalParts
 {
     public ProposalParts(ServerContext context, Lifecycle lifecycle, ServingParts serving, ReadIndex readIndex)
     {
-        Forwarder = new(context, lifecycle, serving.Warnings);
+        Forwarder = new(context, lifecycle, readIndex, serving.Warnings);
         PendingReconfig = new(context.Settings);
         Proposer = new(context, lifecycle, Forwarder, readIndex, PendingReconfig, serving.Warnings);
         Housekeeping = new(context, lifecycle, serving.Rules, Proposer);

@@ -45,6 +45,9 @@ internal sealed partial class SnapshotInstaller(
     private long MissingAuditLinesMax => context.Incarnation.Starts == 1 ? forwarder.Count
         : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
 
+    private bool IsResponseWaitingForDisk =>
+        _receiver is { Progress: SnapshotProgress.Flushing } or { Progress: SnapshotProgress.Writing, IsFull: true };
+
     /// <summary>Writes and loads the next portion of a snapshot, and tells the sender how to continue.</summary>
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
@@ -55,6 +58,8 @@ internal sealed partial class SnapshotInstaller(
             return;   // invalid: a snapshot's last term cannot be higher than its sender's term
         if (IsInstalling || IsReceivingFromAnother(from))
             return;   // busy with another snapshot; the sender will retry
+        if (portion.IsProbe && IsResponseWaitingForDisk)
+            return;   // an answer would make the sender resend portions that have arrived
         if (!_raft.HandleSnapshotOffer(portion.Position))
         {
             Respond(from, portion.Snapshot, 0, PortionResponse.Done, effects);

@@ -28,6 +28,17 @@ internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Posi
     /// </summary>
     public const int RepairElectionTimeouts = 4;
 
+    /// <summary>The number of a sender's first probe. No snapshot has such a high number.</summary>
+    public const ulong FirstProbe = 1UL << 63;
+
+    public bool IsProbe => Snapshot >= FirstProbe;
+
+    /// <summary>
+    /// Returns an offer of an empty snapshot. The receiver declines it with a response that echoes <paramref name="number"/>, which shows
+    /// that every earlier portion has either arrived or been lost.
+    /// </summary>
+    public static SnapshotPortion Probe(ulong number) => new(number, Position: default, SnapshotBytes: 0, Offset: 0);
+
     public static SnapshotPortion Read(ReadOnlySpan<byte> header)
     {
         var fields = new FieldReader(header);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Storage;
 
@@ -87,6 +88,8 @@ internal static class FrameText
     {
         var fields = new FieldReader(body);
         var (number, position, bytes, offset) = (fields.ULong(), fields.Position(), fields.ULong(), fields.ULong());
+        if (number >= SnapshotPortion.FirstProbe)
+            return " probe";
         return $" snapshot={number} upto={position.Term}/{position.Index} from={offset} of={bytes}";
     }
 
@@ -94,6 +97,8 @@ internal static class FrameText
     {
         var fields = new FieldReader(body);
         var (number, wanted, _) = (fields.ULong(), fields.ULong(), fields.ULong());
+        if (number >= SnapshotPortion.FirstProbe)
+            return " probe";
         return $" snapshot={number} {fields.Byte() switch { 1 => $"wanted={wanted}", 2 => "done", _ => "abandoned" }}";
     }
 
