@@ -612,6 +612,9 @@ internal enum Bug
     SegmentMarkAheadOfFlush,
     [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
     CorruptSnapshotOfferedAgain,
+    [Planted("The window of a snapshot", 3, "A snapshot transfer ends after 30 s, although its receiver responds.",
+        Scenario = "a-long-snapshot-transfer")]
+    TransferTimeoutNotRenewed,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
     PostponedSyncKeepsNoRound,
     [Planted("Throttled connections", 3, "The server goes on touching the session of a connection that is no longer throttled.")]
@@ -827,6 +830,9 @@ internal sealed class PlantedAttribute(string after, int members, string what) :
     /// bugs, violations from those two checkers are ignored.
     /// </summary>
     public bool IsForStateChecks { get; set; }
+
+    /// <summary>The name of the scenario file that exposes the bug, if no world of the swarm does.</summary>
+    public string? Scenario { get; set; }
 }
 
 /// <summary>

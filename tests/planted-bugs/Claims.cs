@@ -18,9 +18,13 @@ internal static class Claims
     /// </summary>
     private const int MissedExpectationsMin = 3;
 
+    private static string Folder => Path.Combine(CatchRecord.Root, "tests", "system", "Simulation", "scenarios");
+
     /// <summary>Returns the paths of all scenario files of the tests.</summary>
-    public static string[] AllFiles() =>
-        [.. Directory.GetFiles(Path.Combine(CatchRecord.Root, "tests", "system", "Simulation", "scenarios"), "*.scenario").Order()];
+    public static string[] AllFiles() => [.. Directory.GetFiles(Folder, "*.scenario").Order()];
+
+    /// <summary>Reads the scenario file of the tests that has the given name.</summary>
+    public static Scenario Read(string name) => ScenarioText.Parse(File.ReadAllText(Path.Combine(Folder, name + ".scenario")));
 
     /// <summary>
     /// Runs the given scenario file with each bug in its <c>fails-with</c> lines, and prints the results. Returns whether every bug makes

@@ -40,6 +40,9 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
                 SearchCosts(seed);
                 continue;
             }
+            SearchScenarioFiles(seed);
+            if (_remaining.Count == 0)
+                break;
             var scenario = WorldOf(seed).Expand(seed, members);
             var outcome = Run(scenario, [.. _remaining]);
             Log = outcome.Log;
@@ -54,6 +57,21 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
     }
 
     private WorldKind WorldOf(ulong seed) => world ?? WorldKinds.Of(seed, members);
+
+    private void SearchScenarioFiles(ulong seed)
+    {
+        foreach (var bug in _remaining.ToArray())
+        {
+            if (bug.Planted().Scenario is not { } name)
+                continue;
+            var scenario = Claims.Read(name) with { Seed = seed };
+            if (Run(scenario, [bug]).Violation is not { } violation || Run(scenario, []).Violation is not null)
+                continue;
+            _remaining.Remove(bug);
+            Catches.Add(new(bug, violation.Checker, World: null, seed, members));
+            Console.WriteLine($"{bug} caught by {violation.Checker} at seed {seed} of {name}, at {violation.At}: {violation.Text}");
+        }
+    }
 
     private void SearchCosts(ulong seed)
     {
@@ -106,7 +124,7 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world,
 /// <summary>Records which simulator seed exposed a planted bug, and which checker reported it.</summary>
 /// <param name="Bug">The bug.</param>
 /// <param name="Checker">The checker that reported it.</param>
-/// <param name="World">The seed's scenario family, or null if <c>CostSearch</c> found the bug.</param>
+/// <param name="World">The seed's scenario family, or null if <c>CostSearch</c> or a scenario file found the bug.</param>
 /// <param name="Seed">The seed that revealed it.</param>
 /// <param name="Members">The number of members.</param>
 internal sealed record Catch(Bug Bug, string Checker, WorldKind? World, ulong Seed, int Members);

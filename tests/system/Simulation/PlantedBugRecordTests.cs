@@ -40,8 +40,12 @@ public sealed partial class PlantedBugRecordTests
     }
 
     [Fact]
-    public void The_world_recorded_for_each_planted_bug_exists() => Assert.All(
-        Record().Where(static pin => pin.Checker != "CostSearch"), static pin => Assert.NotNull(WorldKinds.Find(pin.World)));
+    public void The_world_recorded_for_each_planted_bug_exists_unless_a_scenario_file_exposes_the_bug()
+    {
+        var claimed = Scenarios().SelectMany(static it => it.Scenario.FailsWith).ToList();
+        var pins = Record().Where(pin => pin.Checker != "CostSearch" && !(pin.World == "-" && claimed.Contains(pin.Bug)));
+        Assert.All(pins, static pin => Assert.NotNull(WorldKinds.Find(pin.World)));
+    }
 
     [Fact]
     public void Scenario_files_refer_only_to_known_planted_bugs() =>
