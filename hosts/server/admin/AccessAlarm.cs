@@ -40,21 +40,18 @@ internal sealed class AccessAlarm(ServerOptions options, KernelQueries queries, 
             if (settings.SequenceEqual(_logged.GetValueOrDefault(server, [])))
                 continue;
             _logged[server] = settings;
-            Log(server, settings);
+            var message = Describe(server, settings);
+            HostLog.Message(log, settings.Length > 0 ? LogLevel.Warning : LogLevel.Information, message);
         }
         _count = compared.Count(static it => it.Settings.Length > 0);
     }
 
-    private void Log(int server, string[] settings)
+    private static string Describe(int server, string[] settings)
     {
         if (settings.Length == 0)
-        {
-            HostLog.Message(log, LogLevel.Information, $"Server {server} and this server now have the same access settings.");
-            return;
-        }
+            return $"Server {server} and this server now have the same access settings.";
         var names = string.Join("; ", settings.Select(static id => SettingIds.Describe(id).Name));
-        HostLog.Message(log, LogLevel.Warning,
-            $"Server {server} and this server disagree on {names}. One of them may admit unauthorized clients. "
-            + "Unless a rolling restart is in progress, correct the server that is configured wrongly, and restart it.");
+        return $"Server {server} and this server disagree on {names}. One of them may admit unauthorized clients. "
+            + "Unless a rolling restart is in progress, correct the misconfigured server and restart it.";
     }
 }

@@ -54,7 +54,8 @@ public sealed class ClusterGuideTests
             SessionTimeout = TimeSpan.FromSeconds(40),
             Tls = ClientTls.FromPem(machines.WithPaths("/etc/quorate/clients-ca.pem"), machines.WithPaths("/etc/quorate/server.pem")),
         }, Cancel);
-        foreach (var path in new[] { "/other", "/billing/other", "/billing/invoices/other" })
+        string[] paths = ["/other", "/billing/other", "/billing/invoices/other"];
+        foreach (var path in paths)
         {
             var error = await Assert.ThrowsAnyAsync<QuorateException>(
                 async () => await other.CreateAsync(path, cancellationToken: Cancel));
