@@ -20,10 +20,6 @@ internal sealed class DataFolder : IDisposable
     private const int HeldOnMac = 35;
     private const int HeldOnWindows = unchecked((int)0x80070020);
 
-    /// <summary>The prefixes of the files that a server creates. Other files, such as myid, may be symlinks made by the operator.</summary>
-    private static readonly string[] OwnPrefixes = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
-        "superblock", "tailmark", "journal-", "snapshot-", "set-aside"];
-
     private static readonly byte[] ProcessId = Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
 
     private readonly List<IDisposable> _locks = [];
@@ -411,7 +407,7 @@ internal sealed class DataFolder : IDisposable
             var mustBeFile = name is LockName or HolderName || file is not null;
             if (mustBeFile && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
                 throw new StartRefusedException($"{path} is a directory, but the server needs that name for a file. Remove or rename it.");
-            if (Array.Exists(OwnPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
+            if (IsOwn(name))
                 PrivateFiles.RefuseLink(path);
         }
     }
@@ -442,7 +438,7 @@ internal sealed class DataFolder : IDisposable
     {
         if (System.IO.Path.GetFileName(output) == "-")
             throw new StartRefusedException("This command cannot write to standard output (-). Specify a different output path.");
-        string[] reserved = [.. OwnPrefixes, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
+        string[] reserved = ["quorate.", "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "myid", "zoo.cfg", ZooKeeperName];
         for (var path = System.IO.Path.GetFullPath(output); System.IO.Path.GetDirectoryName(path) is { } folder; path = folder)
         {
             var name = System.IO.Path.GetFileName(path);

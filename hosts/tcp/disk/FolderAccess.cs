@@ -74,9 +74,8 @@ internal static partial class FolderAccess
         if (denied != folder)
             DataFolder.RefuseLinks(folder);   // report symlinks first, because the suggested chown would not change their targets
 
-        string[] names = CanList(folder) ? [.. DataFolder.OtherNames(folder)] : [];
-        var other = Array.Find(names, static name => name is not ("version-2" or "zoo.cfg" or ['.', ..]));
-        var hasZooKeeperFolder = names.Contains("version-2");
+        var other = ForeignNames(folder).FirstOrDefault();
+        var hasZooKeeperFolder = CanList(folder) && DataFolder.OtherNames(folder).Contains("version-2");
         if (other is not null && !hasZooKeeperFolder && !FilesOfServer(folder).Any())
         {
             var own = Path.Combine(folder, "quorate");
@@ -262,8 +261,17 @@ internal static partial class FolderAccess
         if (status.Mode.HasFlag(UnixFileMode.SetGroup))
             return true;
         var isOpenToAll = status.Mode.HasFlag(UnixFileMode.OtherWrite);
-        return !isOpenToAll && (status.Owner == Root || status.Owner != FileStatus.User());
+        var isOwn = status.Owner != Root && status.Owner == FileStatus.User();
+        if (isOpenToAll || isOwn)
+            return false;
+        // The group of a shared directory, such as syslog on Ubuntu's /var/log, is that of other programs. OpenShift uses root's group.
+        // Subdirectories do not count, because they may be the server's own.
+        return status.Group == Root || !ForeignNames(folder).Any(name => File.Exists(Path.Combine(folder, name)));
     }
+
+    /// <summary>Returns the names of the visible entries that belong neither to this server nor to ZooKeeper.</summary>
+    private static IEnumerable<string> ForeignNames(string folder) =>
+        CanList(folder) ? DataFolder.OtherNames(folder).Where(static name => name is not ("version-2" or "zoo.cfg" or ['.', ..])) : [];
 
     /// <summary>
     /// Gives a new file or directory its parent's owner if root created it, and its parent's group if the parent is a group-owned volume.

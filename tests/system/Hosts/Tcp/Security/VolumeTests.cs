@@ -38,6 +38,15 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Theory]
+    [InlineData("log"), InlineData("log/quorate")]
+    public async Task The_group_of_a_directory_that_other_programs_share_cannot_access_the_servers_files(string data)
+    {
+        await Shell("install -d -g 2000 -m 775 log; touch log/syslog; ln -s syslog log/journal-latest");
+        await (await RunningServer.Start(_folder[data], Cancel)).DisposeAsync();
+        Assert.Equal("log log/syslog", await Shell("find log ! -type l -perm /077 | sort | xargs"));
+    }
+
+    [Theory]
     [InlineData("2775", "volume"), InlineData("770", "volume"), InlineData("2775", "volume/data")]
     public async Task The_suggested_fix_for_root_owned_files_keeps_a_volume_accessible_to_its_group(string mode, string data)
     {
