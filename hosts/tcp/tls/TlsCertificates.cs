@@ -180,10 +180,19 @@ internal sealed class TlsCertificates
             return null;
         // Java sends no certificate unless its issuer is named. That would lock out a client whose own certificate is in the trust store.
         var trusted = Policy.CustomTrustStore;
-        if (trusted.Count == 0 || !trusted.All(TrustAnchors.IsAuthority))
+        if (trusted.Count == 0 || trusted.Any(MayBelongToClient))
             return null;
         var nameBytes = trusted.Sum(static it => sizeof(ushort) + it.SubjectName.RawData.Length);
         return nameBytes > AuthorityNameBytesMax ? null : SslCertificateTrust.CreateForX509Collection(trusted, sendTrustInHandshake: true);
+
+        // openssl req marks every certificate as a CA by default. Only a real intermediate CA also has the key usage keyCertSign.
+        bool MayBelongToClient(X509Certificate2 entry)
+        {
+            var isIssuerNamed = trusted.Any(issuer => issuer.Subject == entry.Issuer);
+            var signsCertificates = entry.Extensions.OfType<X509KeyUsageExtension>()
+                .Any(static it => it.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign));
+            return !TrustAnchors.IsAuthority(entry) || !(isIssuerNamed || signsCertificates);
+        }
     }
 
     private X509Certificate2 FirstToExpire(X509Chain chain)

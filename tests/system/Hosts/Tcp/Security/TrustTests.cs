@@ -75,6 +75,18 @@ public sealed class TrustTests : IAsyncDisposable
         }
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task An_issued_certificate_that_is_marked_as_a_CA_is_named_only_if_it_signs_certificates(bool signsCertificates)
+    {
+        X509Extension[] usage = signsCertificates ? [new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true)] : [];
+        using var issued = new Certificates("CN=issued", _port.Authority, extensions: usage);
+        _port.Trust(issued.Authority);
+        await _port.Start();
+        var own = signsCertificates ? issued.Issue("CN=client") : issued.Authority;
+        Assert.Equal(signsCertificates ? ["CN=issued"] : [], await NamedAuthorities(own, SslProtocols.Tls13));
+    }
+
     [Fact]
     public async Task The_certificate_request_names_no_CAs_if_Java_would_reject_it_as_too_long()
     {
