@@ -83,7 +83,7 @@ internal static class SettingRules
                 member.Id,
                 $"The members disagree on {line} (clientPort, secureClientPort): that member listens only on TLS port {open.Port}, "
                 + $"but the member list has {listed.Port}.",
-                $"Specify the open port: {Wording.CommandToAdd(member.Id, member.IsObserver, hasClientPort: true)}")
+                $"Remove its client address from the list: {Wording.CommandToAdd(member.Id, member.IsObserver, hasClientPort: false)}")
                 .WhileChanging(line, "clientPort", "secureClientPort");
         if (hasOnlyTls || list is not { IsReconfigured: false })
             return null;

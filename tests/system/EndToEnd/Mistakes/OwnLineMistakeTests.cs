@@ -46,7 +46,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         member.Settings["ssl.keyStore.location"] = member.Files.Write("key.pem", Certificates.SelfSignedPem(days: 100));
         await member.Start();
         await _operator.Finds(at: 1, "client-address-differs", member: 3);
-        string[] add = ["members", "add", $"{member.Line};{member.ClientPort}"];
+        string[] add = ["members", "add", $"server.3={member.Address}"];
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], add)).Code == 0);
         Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "client-address-differs");
     }
