@@ -98,7 +98,7 @@ internal static partial class SpecialWorlds
         Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
         Network = new() { Datagrams = true },
         Faults = [Parse("at 3s drop leader -> follower for 1.5s append"), Parse("at 3.1s hold follower -> leader for 1.4s forward"),
-            Parse("at 3.1s pause clients for 1.6s")],
+            Parse("at 3.1s pause clients for 1.6s"), Parse("at 3.5s enable follower for 500ms resendNow")],
     }, Writer.Name, 6);
 
     /// <summary>
