@@ -124,6 +124,8 @@ internal sealed partial class HostedLeader(
         finally
         {
             _running = null;
+            if (leadership.HasAbandonedCallbacks)
+                CallbackOverran(service, QuorateSession.CallbacksTimeout.TotalSeconds);
             if (stopping.IsCancellationRequested)
                 Stops(service, election.Path);
             else if (leadership.Resignation is null)
@@ -152,7 +154,14 @@ internal sealed partial class HostedLeader(
         });
         var scope = services.CreateAsyncScope();
         await using var disposingScope = scope.ConfigureAwait(false);
-        await resolve(scope.ServiceProvider).LeadAsync(leadership).ConfigureAwait(false);
+        try
+        {
+            await resolve(scope.ServiceProvider).LeadAsync(leadership).ConfigureAwait(false);
+        }
+        finally
+        {
+            await leadership.WaitForStopCallbacks().ConfigureAwait(false);   // they may use the scope's services
+        }
     }
 
     /// <summary>Logs why leadership ended. Logs nothing if the service finished while it still held the lease.</summary>
@@ -204,4 +213,9 @@ internal sealed partial class HostedLeader(
 
     [LoggerMessage(49, LogLevel.Information, "{Service} has released {Path}. Rejoining the election.")]
     private partial void Released(string service, string path);
+
+    [LoggerMessage(50, LogLevel.Warning,
+        "A cancellation callback of {Service} did not return within {Seconds} s, and is no longer waited for. Do a longer cleanup in " +
+        "the service's own method, before it returns.")]
+    private partial void CallbackOverran(string service, double seconds);
 }

@@ -202,7 +202,7 @@ public class RegistrationTests
         Assert.Equal(RegistrationRequest.None, registration.Request);
         registration.Retry();
         Run(registration, new OneZnode());
-        Assert.Equal((true, ErrorCode.Ok), (registration.IsSettled, registration.Refusal));
+        Assert.Equal((true, ErrorCode.Ok, 0), (registration.IsSettled, registration.Refusal, registration.Version));
     }
 
     [Fact]

@@ -152,7 +152,14 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             // the run.
             if (!run.Leadership.MayAct)
                 return new OperationCanceledException(run.Leadership.CancellationToken);
-            await service.RunAsync(run).ConfigureAwait(false);
+            try
+            {
+                await service.RunAsync(run).ConfigureAwait(false);
+            }
+            finally
+            {
+                await run.Leadership.WaitForStopCallbacks().ConfigureAwait(false);   // they may use the scope's services
+            }
             // Many jobs return normally when cancelled, with their work half done, so that does not count as success.
             return run.Leadership.MayAct ? null : new OperationCanceledException(run.Leadership.CancellationToken);
         }

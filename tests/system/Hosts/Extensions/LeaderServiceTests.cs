@@ -89,10 +89,10 @@ public sealed class LeaderServiceTests : IDisposable
         // With a manual clock, callbacks run on the cancelling thread, and their timeout passes only when the test advances the time.
         var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
         var cancelling = Task.Factory.StartNew(lifetime.StopApplication, Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        await _log.Has("Job is giving up /job", Cancel);
+        await call.End.Task;
         var stopping = host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single().ExecuteTask!;
         await Assert.ThrowsAsync<TimeoutException>(() => stopping.WaitAsync(TimeSpan.FromMilliseconds(300), Cancel));
-        Assert.Equal(LeaseEndReason.None, call.Leadership.EndReason);
+        Assert.Equal((LeaseEndReason.None, false), (call.Leadership.EndReason, call.Service.IsDisposed));
 
         cleanup.Release();
         await Task.WhenAll(stopping, cancelling);
@@ -113,6 +113,7 @@ public sealed class LeaderServiceTests : IDisposable
         });
         await host.StopAsync(Cancel);
         Assert.Equal(LeaseEndReason.Released, call.Leadership.EndReason);
+        await _log.Has("Warning: A cancellation callback of Job did not return", Cancel);
         hang.SetResult();
     }
 

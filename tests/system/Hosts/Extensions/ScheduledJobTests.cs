@@ -166,6 +166,29 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
+    public async Task An_attempt_that_timed_out_keeps_the_lease_while_a_cancellation_callback_runs()
+    {
+        using var host = await StartAndWait(Two, configure: static options => options.Timeout = TimeSpan.FromSeconds(5));
+        var call = await AdvanceToCall(Two);
+        using var cleanup = new SemaphoreSlim(0);
+        call.Token.Register(() =>
+        {
+            call.End.SetResult();
+            cleanup.Wait(Cancel);
+        });
+        // With a manual clock, callbacks run on the thread that advances the time.
+        var advancing = Task.Factory.StartNew(
+            () => _ensemble.Advance(TimeSpan.FromSeconds(5)), Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await call.End.Task;
+        await Task.Delay(300, Cancel);
+        var endReason = call.Run.Leadership.EndReason;
+        cleanup.Release();
+        await advancing;
+        Assert.Equal(LeaseEndReason.None, endReason);
+        await Waits(Two.AddSeconds(15));
+    }
+
+    [Fact]
     public async Task An_attempt_that_ignores_its_timeout_loses_the_leadership_to_another_instance()
     {
         using var first = await StartAndWait(Two, configure: static options => options.Timeout = TimeSpan.FromSeconds(5));
