@@ -40,6 +40,8 @@ internal static class SwarmClients
     private static Scenario WithLargeTree(Scenario scenario) => scenario with
     {
         Settings = scenario.Settings with { SnapshotEveryEntries = 60 },
+        // Each new leader restarts a transfer. A small zxid counter would replace it before megabytes can pass through a tiny window.
+        Limits = scenario.Limits with { ZxidCounter = uint.MaxValue },
         Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "extremes" ? plan with { Workload = "bulk" } : plan)],
     };
 
