@@ -116,6 +116,7 @@ internal sealed class MemberMessages(
                 snapshots.Installer.PortionReceived(from, message, effects);
                 break;
             case PeerKind.SnapshotResponse:
+                raft.SnapshotResponded(from, message, context.Now);
                 snapshots.CatchUp.ResponseReceived(from, message.Body);
                 break;
         }

@@ -89,6 +89,19 @@ public class SlowLinkTests
         Assert.InRange(_sentBytes[PeerKind.SnapshotChunk], bytes, 1.1 * bytes);
     }
 
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void A_snapshot_crosses_a_slow_link_once_although_the_leader_needs_the_receiver_for_its_quorum(int megabits)
+    {
+        const int Bytes = 2_000_000;
+        BeginSnapshotTransfer(megabits, Bytes);
+        World.End(2, keeps: null);
+        var term = World[1].Server.Raft.Term;
+        AwaitFarMember();
+        Assert.Equal(term, World[1].Server.Raft.Term);
+        Assert.InRange(_sentBytes[PeerKind.SnapshotChunk], Bytes, 1.1 * Bytes);
+    }
+
     [Fact]
     public void A_snapshot_is_not_resent_while_the_receiver_waits_for_its_disk()
     {

@@ -6,15 +6,18 @@ namespace Quorate.Kernel.Members;
 /// </summary>
 internal sealed partial class SnapshotWindow(Settings settings, Limits limits)
 {
+    /// <summary>A portion of this size crosses a link of 1 Mbit/s in half a default election timeout.</summary>
+    private const long SlowLinkPortionBytes = 32 << 10;
+
     private readonly int _least = limits.PeerFrameBytes / 8;
     private readonly Ring<(long End, int Bytes, Instant At)> _sent = new(int.MaxValue);
     private long _bytes = limits.PeerFrameBytes / 8, _inFlight, _furthest;
     private TimeSpan _shortestDelay = TimeSpan.MaxValue;
 
     /// <summary>
-    /// The size of the next snapshot portion: at most a quarter of the window, so that heartbeats can be sent between portions.
+    /// The size of the next snapshot portion: an eighth to a quarter of the window, so that heartbeats can be sent between portions.
     /// </summary>
-    public int PortionBytes => (int)Math.Min(_bytes / 4, _least);
+    public int PortionBytes => (int)Math.Min(Math.Clamp(SlowLinkPortionBytes, _bytes / 8, _bytes / 4), _least);
 
     /// <summary>Whether the next portion has to wait for a response.</summary>
     public bool IsFull => _inFlight + PortionBytes > _bytes;
