@@ -61,9 +61,9 @@ public class MetricTableTests
             global_sessions=3 local_sessions=0 watch_count=4 approximate_data_size=55
             uptime=23716 connection_drop_probability=0.0 unrecoverable_error_count=0 quorum_size=3 learners=2
             synced_followers=1 pending_syncs=4 leader_uptime=5000 last_proposal_size=20 min_proposal_size=10 max_proposal_size=30
-            avg_latency=1.7 min_latency=1
-            max_latency=2 packets_received=15 packets_sent=11 bytes_received_count=13 response_bytes=9 last_client_response_size=20
-            min_client_response_size=10 max_client_response_size=30 connection_request_count=15 connection_rejected=19 connection_drop_count=15
+            avg_latency=1.7 min_latency=1 max_latency=2 packets_received=15 packets_sent=11 bytes_received_count=13 response_bytes=9
+            last_client_response_size=20 min_client_response_size=10 max_client_response_size=30
+            connection_request_count=15 connection_rejected=19 connection_drop_count=15
             sessionless_connections_expired=17 stale_sessions_expired=15 auth_failed_count=12 throttled_ops=0 outstanding_changes_queued=9
             proposal_count=9 commit_count=7 snap_count=9
             avg_readlatency=1.7 min_readlatency=1 max_readlatency=2 cnt_readlatency=3 sum_readlatency=5 p50_readlatency=1

@@ -21,7 +21,8 @@ internal sealed class Certificates : IDisposable
     static Certificates() => ChainScreen.Install();
 
     /// <summary>Creates a root CA, or an intermediate CA if a parent is given. A root expires in 30 + <c>extraDays</c> days.</summary>
-    public Certificates(string name = "CN=Test Authority", Certificates? parent = null, int extraDays = 0, X509Extension[]? extensions = null)
+    public Certificates(
+        string name = "CN=Test Authority", Certificates? parent = null, int extraDays = 0, X509Extension[]? extensions = null)
     {
         var request = new CertificateRequest(name, _key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
