@@ -44,7 +44,7 @@ internal static class Migrations
         var zooKeeper = DrawZooKeeper(ref chance) with { End = TimeSpan.FromMilliseconds(end) };
         // A member whose ZooKeeper data differs discards its import and is repaired by the other members, so they must stay healthy.
         if (zooKeeper.HasDifferences)
-            scenario = Without(scenario, static fault => fault.IsCorruption) with { Core = [], Others = OthersState.Well };
+            scenario = Without(scenario, static fault => fault.IsCorruption) with { Core = [], Others = OthersState.Well, Absent = [] };
         return Deployments.WithFaults(scenario, faults) with
         {
             ZooKeeper = zooKeeper,
