@@ -41,6 +41,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
     // The earliest time to send another touch report while earlier ones are unanswered. After a report times out it is Never, so that only
     // one is in flight.
     private Instant _pipelineAt;
+    private (Term Term, LogIndex Index) _stop;   // the first StopWrites entry that this member appended in that term
 
     /// <summary>The sequence number of the latest ReadIndex request that is confirmed, and whose read index is applied locally.</summary>
     public ulong Confirmed { get; private set; }
@@ -84,6 +85,19 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
     private LogIndex IndexToApply => _raft.Committed;
 
     /// <summary>
+    /// Whether a StopWrites entry is committed. An export then waits for one session timeout, so no pong may extend a lease any more, not
+    /// even at a member that has yet to apply the entry.
+    /// </summary>
+    private bool IsStopCommitted => context.Machine.WritesAreStopped || (_stop.Term == _raft.Term && _stop.Index <= _raft.Committed);
+
+    /// <summary>Records that this leader's last entry is a StopWrites entry.</summary>
+    public void StopAppended()
+    {
+        if (_stop.Term != _raft.Term)
+            _stop = (_raft.Term, _raft.Log.Last);
+    }
+
+    /// <summary>
     /// Registers a ReadIndex request and returns its sequence number. The request is complete once <see cref="Confirmed"/> reaches that
     /// number.
     /// </summary>
@@ -110,7 +124,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
             Confirm(_toApply.Dequeue().Local, effects);
         // Pongs need not wait for the read index to be applied. But if applying lags for SlowDiskTimeout, stop sending them, so that
         // clients move to a member with newer data.
-        if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.SlowDiskTimeout)
+        if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.SlowDiskTimeout && !IsStopCommitted)
             context.Front.PongsConfirmed(_toApply[_toApply.Count - 1].Local, effects);
     }
 
@@ -159,7 +173,7 @@ internal sealed partial class ReadIndex(ServerContext context, UnansweredReports
         _refused.Clear();
         _deferred.Clear();
         foreach (var report in _reported)
-            switch (context.Front.Touches.TouchReported(report, context.Now))
+            switch (IsStopCommitted ? TouchReportResult.NotYet : context.Front.Touches.TouchReported(report, context.Now))
             {
                 case TouchReportResult.Refused:
                     _refused.Add(report.Session);

@@ -110,6 +110,30 @@ public class StalledLeaderTests
         Assert.Equal((3, 0, false), (_zones.Leader, _zones.Transfers, leader.Server.Raft.CannotApply));
     }
 
+    /// <summary>An export waits for one session timeout after the stop, so a later pong would let a lease outlast that wait.</summary>
+    [Theory]
+    [InlineData(3), InlineData(1)]
+    public void A_member_that_cannot_apply_a_committed_StopWrites_sends_no_pong(int stalled)
+    {
+        Start(3);
+        World.Connect("holder", stalled);
+        Stall([stalled]);
+        Assert.True(GetsPong());
+
+        World[3].Step(InputKind.Operator, (ulong)OperatorRequest.StopWrites, []);
+        _zones.Until(() => World[2].Server.WritesAreStopped);
+        Assert.False(GetsPong());
+        Assert.Equal((3, false), (_zones.Leader, World[stalled].Server.WritesAreStopped));
+
+        bool GetsPong()
+        {
+            _replies.Clear();
+            World.Client("holder").Ping();
+            _zones.Run(0.35 * Second);
+            return _replies.Exists(static reply => reply.StartsWith("holder <- ping", StringComparison.Ordinal));
+        }
+    }
+
     private void Start(int members)
     {
         var priorities = Enumerable.Range(1, members).Select(static id => id == 3 ? 1 : 0);
