@@ -407,7 +407,7 @@ internal sealed class DataFolder : IDisposable
             var mustBeFile = name is LockName or HolderName || file is not null;
             if (mustBeFile && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
                 throw new StartRefusedException($"{path} is a directory, but the server needs that name for a file. Remove or rename it.");
-            if (IsOwn(name))
+            if (IsOwn(name) && name is not HolderName)   // that file is replaced, and never opened for writing
                 PrivateFiles.RefuseLink(path);
         }
     }
