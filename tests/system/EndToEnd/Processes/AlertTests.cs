@@ -31,6 +31,7 @@ public sealed partial class AlertTests
     [
         "QuorateFrequentElections", "QuorateMemberBehind", "QuorateMemberDown", "QuorateMembersNotConnected", "QuorateNotServing",
         "QuorateVoterMissing", "QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers", "QuorateDiskReplaced",
+        "QuorateAccessDiffers",
     ];
 
     /// <summary>
@@ -102,6 +103,20 @@ public sealed partial class AlertTests
         await Await("ALERTS{alertname=\"QuorateDiskReplaced\"}");
 
         Task Await(string query) => trio.Until(async () => (await prometheus.Query(query, cancel)).Count > 0, query, cancel);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task A_member_with_other_access_settings_fires_an_alert_on_all_members()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedPrometheus();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        trio.Members[0].Configure("skipACL", "yes");
+        var targets = trio.Members.Select(OpenMetrics).ToArray();
+        await trio.Start(cancel);
+        using var prometheus = new PrometheusProcess("quorate", targets, Rules);
+        const string Query = "ALERTS{alertname=\"QuorateAccessDiffers\"}";
+        await trio.Until(async () => (await prometheus.Query(Query, cancel)).Count == 3, Query, cancel);
     }
 
     [Fact(Timeout = 600_000)]

@@ -59,10 +59,10 @@ public sealed class LiveWorldTests
     [Fact]
     public void A_violation_halts_a_live_world_appears_in_its_snapshot_and_recurs_on_replay()
     {
-        // Provoke a violation: the members' clocks run far faster than the drift bound allows, so they expire the session early.
+        // Provoke a violation: an operator expires a session whose client is alive.
         var world = Start("client 1 workload=job session=4s think=100ms");
-        world.Begin(Fault("rate 1,2,3 for 3600s 900000ppm"));
-        world.Begin(Fault("cut c1 | others for 3600s"));
+        world.Begin(Fault("cut 1 | 2 for 3600s"));
+        world.Begin(Fault("ask leader expireSession 1"));
         world.RunUntil(TimeSpan.FromSeconds(20));
         world.End(static _ => true);
         Assert.InRange(world.Now.TotalSeconds, 3, 7);
