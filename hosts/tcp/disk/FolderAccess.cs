@@ -264,9 +264,12 @@ internal static partial class FolderAccess
         var isOwn = status.Owner != Root && status.Owner == FileStatus.User();
         if (isOpenToAll || isOwn)
             return false;
-        // The group of a shared directory, such as syslog on Ubuntu's /var/log, is that of other programs. OpenShift uses root's group.
-        // Subdirectories do not count, because they may be the server's own.
-        return status.Group == Root || !ForeignNames(folder).Any(name => File.Exists(Path.Combine(folder, name)));
+        // OpenShift uses root's group, and other volumes are usually closed to all but their group.
+        if (status.Group == Root || !status.Mode.HasFlag(UnixFileMode.OtherRead))
+            return true;
+        // The group of a shared directory, such as syslog on Ubuntu's /var/log, is that of other programs. Subdirectories do not count,
+        // because they may be the server's own.
+        return !ForeignNames(folder).Any(name => File.Exists(Path.Combine(folder, name)));
     }
 
     /// <summary>Returns the names of the visible entries that belong neither to this server nor to ZooKeeper.</summary>

@@ -29,7 +29,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("770", "volume/data")]
     public async Task Files_in_a_group_volume_are_writable_by_the_group_and_closed_to_others(string mode, string data)
     {
-        await Shell($"install -d -g 2000 -m {mode} volume");
+        await Shell($"install -d -g 2000 -m {mode} volume; install -g 2000 -m 660 /dev/null volume/backup");
         await (await RunningServer.Start(_folder[data], Cancel)).DisposeAsync();
         var log = new LogLines();
         await (await RunningServer.Start(_folder[data], Cancel, log: log)).DisposeAsync();
