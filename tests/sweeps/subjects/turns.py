@@ -19,6 +19,8 @@ def take_turn():
     if is_first or manner == "heedless":
         print("billing a customer")
         time.sleep(0.2)
+    if manner == "heedless":
+        print("billing a customer")   # a second act reveals the overlap even if both instances run in step
     client.delete(mine)
 
 while True:
