@@ -15,8 +15,8 @@ internal sealed class TlsCertificates
     private const string Md5WithRsa = "1.2.840.113549.1.1.4", Sha1WithRsa = "1.2.840.113549.1.1.5", Sha1WithEcdsa = "1.2.840.10045.4.1";
     private const int ChainBytesMax = 32 << 10;
 
-    /// <summary>The limit on the CA names in a certificate request. Java rejects a handshake message of more than 32 KiB.</summary>
-    private const int AuthorityNameBytesMax = 31 << 10;
+    /// <summary>The limit on the CA names in a certificate request. Each connection keeps a copy, which is not in its budget.</summary>
+    private const int AuthorityNameBytesMax = 2 << 10;
 
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
 
@@ -156,14 +156,22 @@ internal sealed class TlsCertificates
         // Leave out a self-signed root if the key store also has a cross-signed certificate for it. .NET sends only one chain, and would
         // end it at the root without the cross-signed certificate.
         var others = Chain[1..];
-        var context = SslStreamCertificateContext.Create(
-            Leaf, [.. others.Where(it => !IsRootWithTwin(it))], offline: true, NamedAuthorities());
+        X509Certificate2Collection issuers = [.. others.Where(it => !IsRootWithTwin(it))];
+        var context = SslStreamCertificateContext.Create(Leaf, issuers, offline: true);
         var sent = context.IntermediateCertificates;
         var bytes = sent.Append(Leaf).Sum(static it => it.RawDataMemory.Length);
         if (sent.Count >= ChainScreen.LengthMax || bytes > ChainBytesMax)
             throw new StartRefusedException($"{_keyStore}: the chain for {Leaf.Subject} exceeds {ChainScreen.LengthMax} certificates or 32 "
                 + "KiB, the limits that Java and members enforce. Use a shorter chain.");
-        return context;
+        if (NamedAuthorities() is not { } authorities)
+            return context;
+
+        // .NET also builds the server's own chain from the named CAs, and may then drop a cross-signed certificate that clients need.
+        var withNames = SslStreamCertificateContext.Create(Leaf, issuers, offline: true, authorities);
+        var sendsSameChain = withNames.IntermediateCertificates.Select(ThumbprintOf).SequenceEqual(sent.Select(ThumbprintOf));
+        return sendsSameChain ? withNames : context;
+
+        static string ThumbprintOf(X509Certificate2 certificate) => certificate.Thumbprint;
 
         bool IsRootWithTwin(X509Certificate2 root) =>
             IsSelfSigned(root) && others.Any(twin => twin.Subject == root.Subject && !IsSelfSigned(twin));

@@ -27,7 +27,8 @@ internal sealed class TlsPort : IAsyncDisposable
 
     public async Task Start(string settings = "")
     {
-        Folder.Write("server.pem", Certificates.Pem(Authority.Issue("CN=server")));
+        if (!File.Exists(Folder["server.pem"]))
+            Folder.Write("server.pem", Certificates.Pem(Authority.Issue("CN=server")));
         if (!File.Exists(Folder["trust.pem"]))
             Trust(Authority.Authority);
         var read = new ZooConfig().AddFile(Folder.Write("zoo.cfg", $"""

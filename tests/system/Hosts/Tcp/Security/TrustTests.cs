@@ -87,13 +87,38 @@ public sealed class TrustTests : IAsyncDisposable
         Assert.Equal(signsCertificates ? ["CN=issued"] : [], await NamedAuthorities(own, SslProtocols.Tls13));
     }
 
-    [Fact]
-    public async Task The_certificate_request_names_no_CAs_if_Java_would_reject_it_as_too_long()
+    [Theory]
+    [InlineData(27, true), InlineData(29, false)]
+    public async Task The_certificate_request_names_the_CAs_only_if_their_names_fit_in_2_KiB(int units, bool fits)
     {
-        var units = string.Concat(Enumerable.Repeat($"OU={new string('x', 60)}, ", 30));
-        _port.Trust([_port.Authority.Authority, .. Enumerable.Range(0, 16).Select(i => new Certificates($"{units}CN={i}").Authority)]);
+        // Each unit takes 71 bytes.
+        using var other = new Certificates(string.Join(", ", Enumerable.Repeat($"OU={new string('x', 60)}", units)));
+        _port.Trust(_port.Authority.Authority, other.Authority);
         await _port.Start();
-        Assert.Empty(await NamedAuthorities(_port.Authority.Issue("CN=client"), SslProtocols.Tls13));
+        Assert.Equal(fits ? 2 : 0, (await NamedAuthorities(_port.Authority.Issue("CN=client"), SslProtocols.Tls13)).Length);
+    }
+
+    [Fact]
+    public async Task The_server_keeps_sending_its_cross_signed_root_when_the_trust_store_gains_the_new_root()
+    {
+        using var cross = new Certificates("CN=new root", _port.Authority);
+        using var next = new Certificates("CN=next");
+        _port.Folder.Write("server.pem", Certificates.Pem(cross.Issue("CN=server")) + cross.Authority.ExportCertificatePem());
+        await _port.Start();
+
+        _port.Trust(_port.Authority.Authority, cross.Renew(fromDay: -1), next.Authority);
+        _port.Server.Server.ReloadFiles();
+        Assert.Equal([cross.Authority], await SentIssuers(next.Issue("CN=client")));
+    }
+
+    [Fact]
+    public async Task The_server_does_not_complete_its_chain_from_the_trust_store()
+    {
+        using var issuer = new Certificates("CN=issuer", _port.Authority);
+        _port.Folder.Write("server.pem", Certificates.Pem(issuer.Issue("CN=server")));
+        _port.Trust(_port.Authority.Authority, issuer.Authority);
+        await _port.Start();
+        Assert.Empty(await SentIssuers(_port.Authority.Issue("CN=client")));
     }
 
     [Fact]
@@ -220,6 +245,22 @@ public sealed class TrustTests : IAsyncDisposable
         Assert.True(await TlsPort.Serves(_port.Server.Port, TlsPort.As(_port.Authority.Issue("CN=client"))));
         Assert.False(await TlsPort.Serves(_port.Server.Port, TlsPort.As(others.Issue("CN=client"))));
         Assert.False(await TlsPort.Serves(_port.Server.SecurePort, null));
+    }
+
+    /// <summary>Connects with the given certificate, and returns the certificates that the server sends after its own.</summary>
+    private async Task<X509Certificate2[]> SentIssuers(X509Certificate2 own)
+    {
+        X509Certificate2[] sent = [];
+        var client = TlsPort.As(own);
+        client.AllowTlsResume = false;
+        client.RemoteCertificateValidationCallback = (_, ofServer, chain, _) =>
+        {
+            // Copy them, because the connection disposes its certificates.
+            sent = [.. chain!.ChainPolicy.ExtraStore.Where(it => !it.Equals(ofServer)).Select(static it => new X509Certificate2(it))];
+            return ofServer is not null;
+        };
+        Assert.True(await _port.Serves(client));
+        return sent;
     }
 
     /// <summary>Connects with the given certificate, and returns the CA names in the server's certificate request.</summary>
