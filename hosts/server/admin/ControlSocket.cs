@@ -113,8 +113,9 @@ internal sealed class ControlSocket : IDisposable
     {
         _socket?.Dispose();   // before binding, because disposal deletes the socket file
         _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        PrivateFiles.RestrictUnbound(_socket);
         _socket.Bind(_path.Endpoint);
-        PrivateFiles.Restrict(Path);
+        PrivateFiles.Restrict(Path);   // for systems other than Linux
         FolderAccess.Inherit(Path);
         _socket.Listen(Backlog);
         _ = Accept(_socket, _stopping.Token);

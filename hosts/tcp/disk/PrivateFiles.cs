@@ -104,6 +104,18 @@ internal static class PrivateFiles
     public static void CreateFolder(string path) =>
         _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnersFolder);
 
+    /// <summary>
+    /// Makes the file of a Unix domain socket private before it exists. Another user could rename an existing file before it is restricted.
+    /// </summary>
+    /// <remarks>Only Linux creates the file with the mode of the socket. On other systems, this method does nothing.</remarks>
+    public static void RestrictUnbound(Socket socket)
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        using var handle = new SafeFileHandle(socket.Handle, ownsHandle: false);
+        File.SetUnixFileMode(handle, OwnersFile);
+    }
+
     /// <summary>Makes an existing file private.</summary>
     public static void Restrict(string path) => _ = !OperatingSystem.IsWindows() && Tighten(path, Others | UnixFileMode.UserExecute);
 

@@ -42,6 +42,25 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
+    public async Task The_control_socket_is_private_from_the_moment_it_is_created()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux creates the file with the socket's mode");
+        var cancel = TestContext.Current.CancellationToken;
+        var changed = new List<string?>();
+        var sawAll = new TaskCompletionSource();
+        using var watcher = new FileSystemWatcher(_folder.Path) { NotifyFilter = NotifyFilters.Attributes | NotifyFilters.DirectoryName };
+        watcher.Changed += (_, change) => changed.Add(change.Name);
+        watcher.Created += (_, change) => _ = change.Name == "end" && sawAll.TrySetResult();
+        watcher.EnableRaisingEvents = true;
+
+        await using (await RunningServer.Start(_folder.Path, cancel))
+            Assert.Empty(OpenToOthers(_folder.Path));
+        Directory.CreateDirectory(_folder["end"]);   // events arrive in order
+        await sawAll.Task.WaitAsync(cancel);
+        Assert.DoesNotContain("quorate.sock", changed);
+    }
+
+    [Fact]
     public async Task A_world_readable_data_directory_is_made_private_at_startup_with_a_warning()
     {
         var cancel = TestContext.Current.CancellationToken;
