@@ -132,11 +132,10 @@ internal static class Reductions
     /// </summary>
     public static List<Scenario> Shorter(Scenario scenario)
     {
+        // The calm keeps its length. It is the deadline for recovery, and with a shorter one the scenario could fail even after a fix.
         List<Scenario> candidates = scenario.HasPrograms ? [] :
         [
-            scenario with { Storm = Half(scenario.Storm), Calm = Half(scenario.Calm) },
             scenario with { Storm = Half(scenario.Storm) },
-            scenario with { Calm = Half(scenario.Calm) },
             scenario with { WarmUp = Half(scenario.WarmUp) },
         ];
         return [.. candidates, .. scenario.Faults.SelectMany((fault, i) => Smaller(fault).Select(smaller => With(scenario, i, smaller)))];

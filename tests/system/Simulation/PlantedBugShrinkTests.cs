@@ -30,7 +30,7 @@ public sealed class PlantedBugShrinkTests : IDisposable
         Assert.InRange(small.Clients.Count, 1, 3);
         Assert.True(small.Storm < before.Storm);
         // The same scenario passes with the production kernel, which has no planted bug.
-        Assert.Null(Outcome.Of(small with { Calm = before.Calm }).Violation);
+        Assert.Null(Outcome.Of(small).Violation);
 
         var drawn = await File.ReadAllTextAsync(page, cancel);
         Assert.Contains("\"checker\":\"SpuriousFailure\"", drawn, StringComparison.Ordinal);
