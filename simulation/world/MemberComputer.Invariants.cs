@@ -12,8 +12,16 @@ internal sealed partial class MemberComputer
 
     public void CheckBaseline()
     {
-        Server!.CheckBaseline([.. Disk.Files.Select(static file => file.Name).Where(Disk.Has)]);
+        Server!.CheckBaseline([.. Disk.Files.Select(static file => file.Name).Where(file => Disk.Has(file) && !MayBeSkipped(file))]);
         Invariant.Holds(_connections.Count == 0 && _scheduler is { QueuedBytes: 0, HasWork: false });
         Gate!.Rules.CheckBaseline();
     }
+
+    /// <summary>
+    /// Returns whether a file may be a corrupt snapshot that recovery has skipped. Recovery must not delete a file that the superblock
+    /// names, so the file stays until a newer snapshot replaces it.
+    /// </summary>
+    private bool MayBeSkipped(DiskFile file) =>
+        file.Kind == DiskFileKind.Snapshot && Disk.Corruption.HasHappened
+        && !DurableLog.AsCached(Disk).NamedSnapshots.Any(named => named.Number > file.Number);
 }

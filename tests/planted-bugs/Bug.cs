@@ -807,6 +807,10 @@ internal enum Bug
     RemovedObserverLeftOut,
     [Planted("Moving cursor", 3, "A member names its snapshot before its journal has flushed the snapshot's last entry.")]
     SnapshotAheadOfJournal,
+
+    [Planted("The baseline", 3, "A member never deletes a corrupt snapshot that recovery has skipped.",
+        IsForStateChecks = true, Scenario = "a-skipped-snapshot-is-deleted")]
+    SkippedSnapshotForgotten,
 }
 
 /// <summary>The description of a planted bug.</summary>

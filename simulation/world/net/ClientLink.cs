@@ -92,7 +92,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Whether the client has sent a ConnectRequest that does not ask for Quorate's extensions.</summary>
     public bool IsOfPlainClient { get; private set; }
 
-    /// <summary>Whether the host has delivered a request after which the connection closes: closeSession or an unknown opcode.</summary>
+    /// <summary>
+    /// Whether the host has delivered a request after which the connection closes: closeSession, an unknown opcode or a truncated header.
+    /// </summary>
     public bool HasSentLastRequest { get; private set; }
 
     /// <summary>Whether the client is connected, and waits for nothing but the reply to its closeSession.</summary>
@@ -507,6 +509,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 RecordHandshake(frame);
             else if (frame.Length >= 2 * sizeof(int))
                 RecordRequest((OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]), XidOf(frame));
+            else
+                HasSentLastRequest = true;   // the frame is too short for a request header
             if (XidOf(frame) == PingXid && !HasSentLastRequest)
                 world.Liveness.PingArrived(this);
             ServedAt = _unanswered++ == 0 ? world.Now : ServedAt;
