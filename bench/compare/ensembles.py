@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import report
 from rows import RATES, RETAINED_SNAPSHOTS, SMALL, create, measure_rate, rewrite, seconds_to_restart
-from servers import KEYS, Floor, Quorate, ZooKeeper, compile_java, leader_last, load, make_certificates, say, started
+from servers import KEYS, SHORT_TICKS, Floor, Quorate, ZooKeeper, compile_java, leader_last, load, make_certificates, say, started
 
 SET_THREE = RATES['set']._replace(connections=200, outstanding=16)
 CONNECTIONS, ROUNDS_MAX = 48, 5
@@ -29,8 +29,6 @@ RECIPES = {
     'registrations': ('registrations per second that come and go under 100 watches', 'register', {'connections': 100}),
     'queue': ('tasks per second in a queue of 1,000 with 12 workers', 'queue', {'connections': 12, 'keys': 1000}),
 }
-# Brings ZooKeeper's leader timeout (syncLimit ticks) close to Quorate's 0.5 s. The last two settings compensate for the shorter tick.
-SHORT_TICKS = ['tickTime=200', 'syncLimit=3', 'initLimit=100', 'maxSessionTimeout=40000']
 
 
 class Sample(NamedTuple):
