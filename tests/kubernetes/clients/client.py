@@ -2,10 +2,18 @@
 import errno, logging, os, signal, socket, sys, time
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
+from kazoo.handlers.threading import SequentialThreadingHandler
 
 logging.disable()
 SERVERS = os.environ['ConnectionStrings__quorate']
 END = time.time() + 3600
+
+
+class ShortConnectTimeout(SequentialThreadingHandler):
+    """By default, kazoo waits a whole session timeout for a pod that has disappeared, and loses its session."""
+
+    def create_connection(self, *args, timeout=None, **options):
+        return super().create_connection(*args, timeout=2, **options)
 
 
 def say(*words):
@@ -13,7 +21,7 @@ def say(*words):
 
 
 def connect(timeout, prepare):
-    client = KazooClient(SERVERS, timeout=timeout, connection_retry=dict(max_tries=-1, max_delay=0.5))
+    client = KazooClient(SERVERS, timeout=timeout, handler=ShortConnectTimeout(), connection_retry=dict(max_tries=-1, max_delay=0.5))
     prepare(client)
     client.start(600)
     return client
