@@ -304,7 +304,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     public async Task Instance_host_names_resolve_through_dnsmasq_but_arbitrary_host_names_do_not()
     {
         Tools.NeedDnsmasq();
-        var (host, address) = await OwnHost(TestContext.Current.CancellationToken);
+        var (host, addresses) = await OwnHost.Resolve(TestContext.Current.CancellationToken);
         await Register("orders", $"http://{host}:80");
         await Register("orders", "http://0.0.0.7:80");
         await Register("orders", "http://gone.invalid:80");
@@ -317,7 +317,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         ]);
         try
         {
-            await Becomes($"0.0.0.7\n{address}", "-p", $"{port}", "orders.service.quorate", "A");
+            await Becomes($"0.0.0.7\n{addresses[0]}", "-p", $"{port}", "orders.service.quorate", "A");
         }
         finally
         {
@@ -334,7 +334,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedHAProxy();
-        var (host, address) = await OwnHost(cancel);
+        var (host, addresses) = await OwnHost.Resolve(cancel);
         var front = ServerProcess.FreePorts(3);
         await _registry.RegisterAsync(At("orders", $"http://127.0.0.1:{front + 1}") with { Weight = weight }, cancel);
         await _registry.RegisterAsync(At("orders", $"http://{host}:{front + 2}") with { Weight = canaryWeight }, cancel);
@@ -345,7 +345,7 @@ public sealed partial class DnsTests : IAsyncLifetime
                 bind 127.0.0.1:{front + 1}
                 http-request return status 200
             frontend canary
-                bind {address}:{front + 2}
+                bind {addresses[0]}:{front + 2}
                 http-request return status 201
 
             """;
@@ -428,13 +428,6 @@ public sealed partial class DnsTests : IAsyncLifetime
         Task BothLog(string words) => Until(() => Task.FromResult(
             dns.Output.Contains(words, StringComparison.Ordinal) && register.Output.Contains(words, StringComparison.Ordinal)));
     }
-
-    /// <summary>
-    /// Returns this machine's host name and IPv4 address. Apart from localhost, it is the only name that is sure to resolve wherever the
-    /// tests run.
-    /// </summary>
-    private static async Task<(string Name, IPAddress Address)> OwnHost(CancellationToken cancel) =>
-        (Dns.GetHostName(), (await Dns.GetHostAddressesAsync(Dns.GetHostName(), AddressFamily.InterNetwork, cancel))[0]);
 
     private async Task<string> HAProxyConfig(int front) => (await File.ReadAllTextAsync(MarkdownFile.Files("haproxy.cfg").Single(), Cancel))
         .Replace(":8600", $":{_port}", StringComparison.Ordinal).Replace(":8080", $":{front}", StringComparison.Ordinal);

@@ -318,8 +318,8 @@ public sealed class PeerLinksTests : IDisposable
     [InlineData(true, true)]
     public async Task A_member_on_another_machine_is_refused_without_authentication(bool insecure, bool isLinked)
     {
-        var here = (await Dns.GetHostAddressesAsync(Dns.GetHostName(), Cancel)).FirstOrDefault(
-            address => address.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(address));
+        var (_, addresses) = await OwnHost.Resolve(Cancel);
+        var here = addresses.FirstOrDefault(static address => !IPAddress.IsLoopback(address));
         Assert.SkipWhen(here is null, "this machine has only its loopback address");
         var options = new PeerOptions { Listen = new(null, 0, "server.1"), Insecure = insecure };
         var one = End(1, options);
