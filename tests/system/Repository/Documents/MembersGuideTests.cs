@@ -45,17 +45,45 @@ public sealed class MembersGuideTests
     });
 
     [Fact]
-    public Task A_disk_and_a_machine_are_replaced_and_the_members_move() => GuideMachines.Run(static async machines =>
+    public Task Without_autopilot_the_operator_replaces_a_lost_disk() => GuideMachines.Run(static async machines =>
+    {
+        var config = WithoutLines(Three, "quorate.autopilot");
+        await machines.StartThree(config);
+        await machines.Type("quorate create /kept --server host1");
+        await machines.Stop(3);
+        Directory.Delete(machines.DataOf(3), recursive: true);
+        machines.Start(3, config);
+        await machines.UntilStatus(1, "other-disk", "is the leader");
+        await Follow(machines, "Replace a lost disk", "replace");
+        await AssertServing(machines, 1, 2, 3);
+    });
+
+    /// <summary>The second half follows the remedy for other-disk in problems.md.</summary>
+    [Fact]
+    public Task Autopilot_accepts_a_new_disk_and_the_operator_brings_back_the_original() => GuideMachines.Run(static async machines =>
     {
         await machines.StartThree(Three);
         await machines.Type("quorate create /kept --server host1");
         await machines.Stop(3);
-        Directory.Delete(machines.DataOf(3), recursive: true);
+        machines.Move(from: 3, to: 4);
+        machines.Start(3, Three);
+        await machines.UntilStatus(3, "3 members", "problems  none");
+        await AssertServing(machines, 1, 2, 3);
+
+        await machines.Stop(3);
+        machines.Move(from: 3, to: 5);
+        machines.Move(from: 4, to: 3);
         machines.Start(3, Three);
         await machines.UntilStatus(1, "other-disk", "is the leader");
         await Follow(machines, "Replace a lost disk", "replace");
         await AssertServing(machines, 1, 2, 3);
+    });
 
+    [Fact]
+    public Task A_machine_is_replaced_and_the_members_move() => GuideMachines.Run(static async machines =>
+    {
+        await machines.StartThree(Three);
+        await machines.Type("quorate create /kept --server host1");
         await machines.Stop(3);
         await machines.UntilStatus(1, "not connected", "is the leader");
         await Follow(machines, "Replace a dead machine", "remove");
@@ -90,7 +118,7 @@ public sealed class MembersGuideTests
     public Task Autopilot_replaces_a_member_when_the_members_file_changes() => GuideMachines.Run(static async machines =>
     {
         var members = Quote("Autopilot", @"quorate\.founders=[^`]+");
-        var config = $"{WithoutLines(Three, "server.")}quorate.autopilot=true\ndynamicConfigFile={machines.Write("members", members)}\n";
+        var config = $"{WithoutLines(Three, "server.")}dynamicConfigFile={machines.Write("members", members)}\n";
         await machines.StartThree(config);
         await machines.Type("quorate create /kept --server host1");
 
