@@ -12,6 +12,7 @@ internal sealed partial class HostedLeader(
 {
     private volatile Failure? _failure;
     private volatile Leadership? _running;
+    private volatile JobLeader? _jobLeader;
 
     /// <summary>The most recent of a series of consecutive failures.</summary>
     /// <param name="Problem">The service's exception; null if it returned early.</param>
@@ -27,12 +28,15 @@ internal sealed partial class HostedLeader(
     /// </summary>
     private TimeSpan HandoverPause => IsJob ? TimeSpan.Zero : LeaderBackoff.FirstPause;
 
+    /// <summary>Whether a job's leader is only waiting, for the next run or for the cluster. The job is then not to blame.</summary>
+    private bool IsJobIdle => IsJob && _jobLeader is not { IsJobRunning: true };
+
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(CheckHealth());
 
     private HealthCheckResult CheckHealth()
     {
-        if (_running is { Resignation: { } reason })
+        if (_running is { Resignation: { } reason } && !IsJobIdle)
         {
             var description = $"{service} has resigned from {election.Path} but is still running. {reason.Message}";
             return HealthCheckResult.Unhealthy(description, reason);
@@ -147,6 +151,8 @@ internal sealed partial class HostedLeader(
         _running = leadership;
         using var overrun = leadership.Handle.Ended.Register(() =>
         {
+            if (IsJobIdle)
+                return;
             if (leadership.Resignation is { } reason)
                 Hangs(service, election.Path, reason.Message);
             else if (leadership.EndReason == LeaseEndReason.Fenced)
@@ -156,7 +162,9 @@ internal sealed partial class HostedLeader(
         await using var disposingScope = scope.ConfigureAwait(false);
         try
         {
-            await resolve(scope.ServiceProvider).LeadAsync(leadership).ConfigureAwait(false);
+            var leader = resolve(scope.ServiceProvider);
+            _jobLeader = leader as JobLeader;
+            await leader.LeadAsync(leadership).ConfigureAwait(false);
         }
         finally
         {

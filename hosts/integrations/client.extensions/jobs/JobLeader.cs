@@ -10,6 +10,10 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(30);
 
     private JobStep.Wait? _loggedWait;
+    private volatile bool _isJobRunning;
+
+    /// <summary>Whether the job's own code is running. Recording its outcome can take longer, until the lease ends.</summary>
+    public bool IsJobRunning => _isJobRunning;
 
     public async ValueTask LeadAsync(Leadership leadership)
     {
@@ -143,6 +147,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
     /// </summary>
     private async Task<Exception?> RunJob(ScheduledRun run)
     {
+        _isJobRunning = true;
         try
         {
             var scope = services.CreateAsyncScope();
@@ -169,6 +174,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         }
         finally
         {
+            _isJobRunning = false;
             // Cancel any ResignAfter deadline that the job has set, so that it cannot fire after the attempt has ended.
             run.Leadership.ResignAfter(Timeout.InfiniteTimeSpan);
         }

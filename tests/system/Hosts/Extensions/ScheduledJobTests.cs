@@ -53,6 +53,41 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.DoesNotContain(_log.All, static line => line.Split(':')[0] is "Warning" or "Error");
     }
 
+    [Theory]
+    [InlineData(false, "Job no longer leads")]
+    [InlineData(true, "Job failed and is not leading")]
+    public async Task A_job_is_not_reported_as_running_while_its_outcome_waits_to_be_recorded(bool resigns, string ending)
+    {
+        var network = new MemoryTransport(_ensemble);
+        using var host = await Start(network: network);
+        await Waits(Two);
+        var call = await AdvanceToCall(Two);
+        network.CutOff();
+        call.End.SetResult();
+        await _log.Has("Job completed the run", Cancel);
+        if (resigns)
+            call.Run.Leadership.Resign(new InvalidOperationException("The disk is full."));
+        var health = await HealthOf(host, $"quorate_leader:{_path}/leader");
+        await AdvanceUntil(() => IsLogged(ending));
+        await Reconnect(host, network);
+
+        Assert.NotEqual(HealthStatus.Unhealthy, health.Status);
+        Assert.False(IsLogged("is still running") || IsLogged("is ignoring its cancellation token"), string.Join('\n', _log.All));
+    }
+
+    [Fact]
+    public async Task A_job_that_runs_past_its_lease_deadline_is_reported()
+    {
+        var network = new MemoryTransport(_ensemble);
+        using var host = await Start(network: network);
+        await Waits(Two);
+        var call = await AdvanceToCall(Two);
+        network.CutOff();
+        await AdvanceUntil(() => IsLogged("Warning: Job is still running past the deadline"));
+        call.End.SetResult();
+        await Reconnect(host, network);
+    }
+
     [Fact]
     public async Task DueTime_has_the_UTC_offset_of_the_jobs_time_zone()
     {
@@ -344,14 +379,21 @@ public sealed class ScheduledJobTests : IDisposable
         }
     }
 
+    /// <summary>Heals the network. Without a connection, disposing the host would wait for a timeout on the manual clock.</summary>
+    private Task Reconnect(IHost host, MemoryTransport network)
+    {
+        network.Heal();
+        return AdvanceUntil(() => host.Services.GetRequiredService<QuorateConnection>().Current is { State: SessionState.Connected });
+    }
+
     private async Task<HealthReportEntry> AdvanceUntilHealth(IHost host, string words)
     {
         await AdvanceUntil(async () => (await HealthOf(host)).Description!.Contains(words, StringComparison.Ordinal));
         return await HealthOf(host);
     }
 
-    private async Task<HealthReportEntry> HealthOf(IHost host) =>
-        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Entries[$"quorate_job:{_path}"];
+    private async Task<HealthReportEntry> HealthOf(IHost host, string? check = null) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Entries[check ?? $"quorate_job:{_path}"];
 
     private static async Task<HealthStatus> StatusOf(IHost host) =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Status;
