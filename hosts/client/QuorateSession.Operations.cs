@@ -271,6 +271,7 @@ public sealed partial class QuorateSession
 
     /// <summary>Creates a container and its ancestors, unless they exist. They may be deleted soon, so call this before each use.</summary>
     /// <exception cref="ConnectionLossException">A request has timed out. A container that it may have made is harmless.</exception>
+    /// <exception cref="NoNodeException">The chroot does not exist.</exception>
     internal async Task EnsureContainers(string path, CancellationToken cancellationToken)
     {
         while (true)

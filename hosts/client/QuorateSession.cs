@@ -303,6 +303,8 @@ public sealed partial class QuorateSession
     internal static Instant NowOf(TimeProvider time) =>
         new((long)(time.GetTimestamp() * ((double)TimeSpan.TicksPerSecond / time.TimestampFrequency)));
 
+    internal string Chroot => _servers.Chroot;
+
     private string LastFault => _lastFault.Length == 0 ? "" : $" Last attempt: {_lastFault.TrimEnd('.')}.";
 
     private T Ask<T>(Func<Kernel.Clients.ClientSession, T> question)

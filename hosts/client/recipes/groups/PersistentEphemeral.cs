@@ -217,7 +217,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
             case RegistrationRequest.Create:
                 return ((await session.CreateAsync(Path, registration.Data, ZnodeKind.Ephemeral).ConfigureAwait(IsSimulated)).Stat, null);
             case RegistrationRequest.CreateParents:
-                await session.EnsureContainers(ZnodePath.Parent(Path), CancellationToken.None).ConfigureAwait(IsSimulated);
+                await CreateParents(session).ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
             case RegistrationRequest.Replace:
                 await session.Transaction().Delete(Path, registration.Version).Create(Path, registration.Data, ZnodeKind.Ephemeral)
@@ -228,6 +228,20 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
             default:
                 await session.DeleteAsync(Path, registration.Version).ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
+        }
+    }
+
+    private async Task CreateParents(QuorateSession session)
+    {
+        try
+        {
+            await session.EnsureContainers(ZnodePath.Parent(Path), CancellationToken.None).ConfigureAwait(IsSimulated);
+        }
+        catch (NoNodeException missing)
+        {
+            // Change the code, because the registration treats NoNode as a lost race and retries without a pause.
+            var message = $"The chroot {session.Chroot} does not exist. Create it again.";
+            throw new QuorateException(ErrorCode.BadArguments, missing.Operation, Path, message, missing);
         }
     }
 

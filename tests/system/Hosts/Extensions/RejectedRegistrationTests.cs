@@ -7,7 +7,7 @@ using Quorate.Tests.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts.Extensions;
 
-/// <summary>Tests that service instances and group members outlast an ACL that rejects them, using a manual clock.</summary>
+/// <summary>Tests that service instances and group members outlast a rejection, using a manual clock.</summary>
 public sealed class RejectedRegistrationTests : IAsyncLifetime
 {
     private const string Service = "/services/orders", Instance = "/services/orders/1";
@@ -59,6 +59,24 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
         await Deny(Service, Permissions.None);
         await AdvanceUntil(async () => await HealthOf(host) == HealthStatus.Healthy);
         Assert.NotNull(await _operator.ExistsAsync(Instance, Cancel));
+        Assert.Single(Rejections);
+        await host.StopAsync(Cancel);
+    }
+
+    [Fact]
+    public async Task An_instance_whose_chroot_was_deleted_is_rejected_until_the_chroot_is_back()
+    {
+        await _operator.CreateAsync("/shop", cancellationToken: Cancel);
+        using var host = await Start("member-1/shop");
+        await _log.Has("Registered as", Cancel);
+        await _operator.Transaction().Delete($"/shop{Instance}").Delete($"/shop{Service}").Delete("/shop/services").Delete("/shop")
+            .CommitAsync(Cancel);
+        await _log.Has($"Warning: The registration {Instance} was rejected. The chroot /shop does not exist", Cancel);
+        Assert.Equal(HealthStatus.Degraded, await HealthOf(host));
+
+        await _operator.CreateAsync("/shop", cancellationToken: Cancel);
+        await AdvanceUntil(async () => await HealthOf(host) == HealthStatus.Healthy);
+        Assert.NotNull(await _operator.ExistsAsync($"/shop{Instance}", Cancel));
         Assert.Single(Rejections);
         await host.StopAsync(Cancel);
     }
@@ -144,15 +162,15 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
             WarningLog = warning => _log.Log(LogLevel.Warning, default, warning, null, static (text, _) => text),
         };
 
-    private async Task<IHost> Start()
+    private async Task<IHost> Start(string connectionString = "member-1")
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new LogLinesProvider(_log));
         builder.Services.UseTransport(new MemoryTransport(_ensemble)).AddQuorateServiceInstance(static _ => Orders());
         builder.Services.AddHealthChecks().AddCheck("database", () => new(_database));
-        builder.AddQuorateClient("quorate", static options =>
+        builder.AddQuorateClient("quorate", options =>
         {
-            options.ConnectionString = "member-1";
+            options.ConnectionString = connectionString;
             options.DrainTime = TimeSpan.Zero;
             options.HealthCheckPeriod = TimeSpan.FromMilliseconds(20);
         });

@@ -44,6 +44,16 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
+    public async Task A_counter_throws_if_the_chroot_was_deleted()
+    {
+        await using var client = await Connect();
+        await client.DeleteAsync("/", cancellationToken: Cancel);
+        using var hung = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        await Assert.ThrowsAsync<NoNodeException>(() => client.Counter("/c/n").AddAsync(1, hung.Token).AsTask());
+        await Assert.ThrowsAsync<NoNodeException>(() => client.Counter("/c/n").TrySetAsync(0, 1, hung.Token).AsTask());
+    }
+
+    [Fact]
     public async Task A_missing_permission_to_create_a_queue_is_reported()
     {
         await using var owner = await Connect();
