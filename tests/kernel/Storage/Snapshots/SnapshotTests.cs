@@ -57,9 +57,10 @@ public class SnapshotTests
         folder.Snapshots.Record(4).Fill(65);
         folder.Snapshots.End("sum"u8);
         folder.Submit();
-        while (folder.Disk.Waiting > 0)
+        foreach (var kind in (EffectKind[])[EffectKind.DiskWrite, EffectKind.DiskFlush])
         {
             Assert.Equal(SnapshotProgress.Flushing, folder.Snapshots.Progress);
+            Assert.Equal((kind, DiskFileKind.Snapshot), (folder.Disk.Next.Kind, folder.Disk.Next.Place.File.Kind));
             folder.PerformOne();
         }
         Assert.Equal(SnapshotProgress.Finished, folder.Snapshots.Progress);
