@@ -37,21 +37,33 @@ public static class Chaos
     /// </param>
     /// <param name="name">The name of the diagram file. The default is the name of the calling method.</param>
     /// <exception cref="ChaosException">A seed violated a requirement.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="ChaosResource.NeverTwoActors"/> or <see cref="ChaosResource.NeverAcceptsOlder"/> saw no action in any seed.
+    /// </exception>
     public static void Check(int seeds, Func<ChaosWorld, Task> world, [CallerMemberName] string name = "")
     {
         ArgumentNullException.ThrowIfNull(world);
         ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
         var (first, count) = OnlySeed() is { } only ? (only, 1) : (1UL, (ulong)seeds);
         var progress = new ProgressLines(name);
+        var sawAction = new OrderedDictionary<(string Requirement, string Resource), bool>();
         for (var seed = first; seed - first < count; seed++)
         {
             var passed = Check(seed, world, name, twice: (seed - first) % TwiceEvery == 0, reads: seed == first);
             progress.Report(passed, $"{seed - first + 1} of {count} seeds have passed.");
+            foreach (var (requirement, saw) in passed.SawAction)
+                sawAction[requirement] = saw || sawAction.GetValueOrDefault(requirement);
         }
+        // A single seed that is being reproduced may be a quiet one.
+        if (OnlySeed() is null)
+            RequireActions(sawAction);
     }
 
     /// <summary>Runs the world with a single seed.</summary>
-    /// <inheritdoc cref="Check(int, Func{ChaosWorld, Task}, string)"/>
+    /// <param name="seed">The seed.</param>
+    /// <param name="world">A function that sets up the world.</param>
+    /// <param name="name">The name of the diagram file. The default is the name of the calling method.</param>
+    /// <exception cref="ChaosException">The seed violated a requirement.</exception>
     public static void Replay(ulong seed, Func<ChaosWorld, Task> world, [CallerMemberName] string name = "")
     {
         ArgumentNullException.ThrowIfNull(world);
@@ -97,6 +109,15 @@ public static class Chaos
             var outcome = Watchdog.Run(() => run = new(world, seed, keepsTurns: twice) { ReadsCode = readsCode });
             return (run, outcome);
         }
+    }
+
+    private static void RequireActions(OrderedDictionary<(string Requirement, string Resource), bool> sawAction)
+    {
+        foreach (var ((requirement, resource), saw) in sawAction)
+            if (!saw)
+                throw new InvalidOperationException(
+                    $"{requirement} checked nothing: it saw no action with a fencing token on {resource} in any seed. Correct the name "
+                    + "of the resource or key, or make your code send its token. To check code without tokens, use Requirement.That.");
     }
 
     private static ulong? OnlySeed() => Environment.GetEnvironmentVariable(SeedVariable) switch

@@ -21,13 +21,16 @@ public class ChaosResource
     /// </summary>
     private readonly ChaosResource[] _selfAndParents;
 
+    /// <summary>Whether an action with a token was sent. It may never arrive, for example if its transaction is rolled back.</summary>
+    private bool _wasSentToken;
+
     internal ChaosResource(ChaosRun run, string name, bool comparesTokens, ChaosResource? parent = null)
     {
         _run = run;
         _selfAndParents = [this, .. parent?._selfAndParents ?? []];
         Fenced = new(name, () => run.Now, Record) { ComparesTokens = comparesTokens };
-        NeverTwoActors = Never(Fenced.StaleMaster);
-        NeverAcceptsOlder = Never(Fenced.TokenOrder);
+        NeverTwoActors = Never(Fenced.StaleMaster, new(nameof(NeverTwoActors), name, () => _wasSentToken || _acts.Count > 0));
+        NeverAcceptsOlder = Never(Fenced.TokenOrder, new(nameof(NeverAcceptsOlder), name, () => _acts.Count > 0));
         KeepsAdvancing = new(nameof(KeepsAdvancing), () => FindIdleCalm() is { } text ? (text, run.Now) : null) { Resource = this };
     }
 
@@ -38,8 +41,8 @@ public class ChaosResource
     public IReadOnlyList<Act> Acts => _acts;
 
     /// <summary>
-    /// Gets the requirement that no program acts after another has begun acting with a newer token, whether or not the action is accepted,
-    /// or after its own lease deadline. Delayed actions are judged by send time. Reported as StaleMaster.
+    /// Gets the requirement that no program acts after another has begun acting with the same or a newer token, whether or not the action
+    /// is accepted, or after its own lease deadline. Delayed actions are judged by send time. Reported as StaleMaster.
     /// </summary>
     public Requirement NeverTwoActors { get; }
 
@@ -157,8 +160,11 @@ public class ChaosResource
     /// <summary>Checks mutual exclusion at the time when an action is sent.</summary>
     internal void CheckSender(TimedAct act)
     {
-        if (act.Token is { } token)
-            Fenced.Sent(act.Who, new(token), act.MayAct, act.What);
+        if (act.Token is not { } token)
+            return;
+        foreach (var resource in _selfAndParents)
+            resource._wasSentToken = true;
+        Fenced.Sent(act.Who, new(token), act.MayAct, act.What);
         if (RecordViolations(act))
             _run.CheckInvariants(act);
     }
@@ -253,8 +259,8 @@ public class ChaosResource
         _run.Acted(act);
     }
 
-    private Requirement Never(Checker checker) =>
-        new(checker.Name, () => ViolationOf(checker) is { } found ? (found.Text, found.At) : null) { Resource = this };
+    private Requirement Never(Checker checker, CheckedActions actions) =>
+        new(checker.Name, () => ViolationOf(checker) is { } found ? (found.Text, found.At) : null) { Resource = this, Actions = actions };
 
     private StaleAct? ViolationOf(Checker checker) => Violations.Find(found => found.Name == checker.Name);
 

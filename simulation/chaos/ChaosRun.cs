@@ -143,6 +143,9 @@ internal sealed class ChaosRun : IEventTarget
 
     public List<Requirement> Invariants { get; } = [];
 
+    /// <summary>For each checked requirement that needs actions, whether it had seen one when it was last checked.</summary>
+    public OrderedDictionary<(string Requirement, string Resource), bool> SawAction { get; } = [];
+
     /// <summary>The requirement whose violation ended the run, or null.</summary>
     public Requirement? Broken { get; private set; }
 
@@ -406,6 +409,8 @@ internal sealed class ChaosRun : IEventTarget
     {
         if (_world is not { Checkers.Violation: null })
             return;
+        if (requirement.Actions is { } actions)
+            SawAction[(actions.Requirement, actions.Resource)] = actions.Any();
         var finding = WorldThread.Current?.Running is { } caller ? caller.Outside(requirement.Find) : requirement.Find();
         if (finding is not { } found)
             return;
@@ -455,6 +460,7 @@ internal sealed class ChaosRun : IEventTarget
         if (HasExcusedShutdown)
             RepeatShutdown();
         AwaitStarts();
+        ReportUnconnected();
         AwaitFailedTasks();
         InspectPrograms();
         ReportEscape();
@@ -498,6 +504,19 @@ internal sealed class ChaosRun : IEventTarget
             starting.RemoveAll(static computer => !computer.IsStarting);
             return starting.Count == 0;
         }
+    }
+
+    /// <summary>Reports a computer that dialed only servers that do not exist. It never leads, so it would pass trivially.</summary>
+    private void ReportUnconnected()
+    {
+        if (Computers.FirstOrDefault(static computer => computer is { UnknownServer: not null, HasDialedMember: false }) is not { } lost)
+            return;
+        var remedy = lost.RunsApplication
+            ? "Only the connection string named quorate points to the simulated cluster. For another name, call "
+                + "UseSetting(\"ConnectionStrings:NAME\", ensemble.ConnectionString)."
+            : "Connect with computer.Options(ensemble), and keep its ConnectionString.";
+        _world!.Checkers.Report(
+            "NeverConnects", $"{lost.Name} dialed only servers that do not exist in this world, such as {lost.UnknownServer}. {remedy}");
     }
 
     /// <summary>

@@ -23,6 +23,15 @@ public sealed class Requirement
     /// <summary>The resource that defines this requirement; null for a user-defined requirement.</summary>
     internal ChaosResource? Resource { get; init; }
 
+    /// <summary>The actions that the requirement checks; null unless it holds trivially without them.</summary>
+    internal CheckedActions? Actions { get; init; }
+
     /// <summary>A function that returns the description and time of the violation, or null if the requirement holds.</summary>
     internal Func<(string Text, TrueTime At)?> Find { get; }
 }
+
+/// <summary>The actions on a resource that a requirement checks.</summary>
+/// <param name="Requirement">The requirement's name in the test's code, such as NeverTwoActors.</param>
+/// <param name="Resource">The name of the resource.</param>
+/// <param name="Any">Returns whether there has been such an action.</param>
+internal sealed record CheckedActions(string Requirement, string Resource, Func<bool> Any);

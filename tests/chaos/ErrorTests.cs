@@ -253,6 +253,26 @@ public class ErrorTests
     }
 
     [Fact]
+    public void An_application_whose_connection_has_another_name_fails_the_run_until_UseSetting_points_it_to_the_cluster()
+    {
+        var found = Assert.Throws<ChaosException>(static () => RunWith(static _ => "localhost:2181"));
+        Assert.Equal("NeverConnects", found.Verdict);
+        Assert.Contains("UseSetting(\"ConnectionStrings:NAME\", ensemble.ConnectionString)", found.Message, StringComparison.Ordinal);
+        RunWith(static ensemble => ensemble.ConnectionString);
+
+        static void RunWith(Func<ChaosEnsemble, string> servers) => Chaos.Replay("members 1\nclient 1 program=app", async world =>
+        {
+            world.Computer("app").RunApplication(static async _ =>
+            {
+                var builder = Host.CreateApplicationBuilder();
+                builder.AddQuorateClient("zookeeper");
+                await builder.Build().RunAsync();
+            }).UseSetting("ConnectionStrings:zookeeper", servers(world.Ensemble(members: 1)));
+            await world.CalmAsync(Seconds(5));
+        });
+    }
+
+    [Fact]
     public void The_failure_summary_shows_log_lines_about_a_lost_item_and_the_fault_that_followed()
     {
         var found = Assert.Throws<ChaosException>(() => Chaos.Replay(

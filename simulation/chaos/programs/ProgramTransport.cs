@@ -20,6 +20,7 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun proc
             && int.TryParse(server.Host.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             && id >= 1 && id <= computer.World.Members.Length)
             return computer.Connect(computer.World.Members[id - 1], owner);
+        computer.UnknownServer = server.Host;
         var reason = $"{server.Host} does not exist in this world; its members are {Prefix}1 to {Prefix}{computer.World.Members.Length}";
         process.Post(_ => owner.Closed(reason), null);
         return new UnreachableLink();

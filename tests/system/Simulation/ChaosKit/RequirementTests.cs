@@ -49,6 +49,98 @@ public class RequirementTests
     });
 
     [Fact]
+    public void Two_workers_that_share_a_token_violate_NeverTwoActors()
+    {
+        var found = Assert.Throws<ChaosException>(static () => Chaos.Check(seeds: 1, static async world =>
+        {
+            var ledger = world.Resource("ledger");
+            world.Computer("worker-1").Run(_ => Task.FromResult(ledger.Act(7)));
+            world.Computer("worker-2").Run(_ => Task.FromResult(ledger.Act(7)));
+            await world.CalmAsync(TimeSpan.FromSeconds(1));
+            world.Require(ledger.NeverTwoActors);
+        }));
+        Assert.Equal("StaleMaster", found.Verdict);
+    }
+
+    [Theory]
+    [InlineData("NeverTwoActors", "bills", false), InlineData("NeverAcceptsOlder", "bills", false)]
+    [InlineData("NeverTwoActors", "bils", true), InlineData("NeverAcceptsOlder", "bils", true)]
+    public void A_requirement_that_saw_no_action_with_a_token_in_any_seed_fails_the_check(string name, string key, bool hasToken)
+    {
+        var problem = Assert.Throws<InvalidOperationException>(() => Chaos.Check(seeds: 2, async world =>
+        {
+            var bills = world.Database("shop").Key("bills");
+            var required = world.Database("shop").Key(key);
+            world.Computer("job").Run(async _ =>
+                await (hasToken ? bills.TransactAsync(7, "a bill", static () => { }) : bills.TransactAsync("a bill", static () => { })));
+            world.RequireAlways(name == "NeverTwoActors" ? required.NeverTwoActors : required.NeverAcceptsOlder);
+            await world.CalmAsync(TimeSpan.FromSeconds(40));
+        }));
+        Assert.Matches($"^{name} checked nothing.* shop/{key} ", problem.Message);
+    }
+
+    [Fact]
+    public void An_action_after_the_only_check_of_a_requirement_does_not_count() =>
+        Assert.Throws<InvalidOperationException>(static () => Chaos.Check(seeds: 1, static async world =>
+        {
+            var ledger = world.Resource("ledger");
+            world.Computer("job").Run(async computer =>
+            {
+                await Task.Delay(TimeSpan.FromSeconds(10), computer.Time);
+                ledger.Act(7);
+            });
+            await world.CalmAsync(TimeSpan.FromSeconds(1));
+            world.Require(ledger.NeverTwoActors);
+            await world.CalmAsync(TimeSpan.FromSeconds(10));
+        }));
+
+    [Fact]
+    public void An_action_counts_for_NeverTwoActors_even_if_it_never_arrives() => Chaos.Check(seeds: 1, static async world =>
+    {
+        var shop = world.Database("shop");
+        world.Computer("job").Run(async _ => await shop.Key("bills").SendAsync(7, delay: TimeSpan.FromDays(1)));
+        await world.CalmAsync(TimeSpan.FromSeconds(1));
+        world.Require(shop.NeverTwoActors);
+    });
+
+    [Fact]
+    public void A_seed_without_actions_passes_among_others_and_in_a_replay()
+    {
+        Chaos.Check(seeds: 3, ActOnlyInSeed2);
+        Chaos.Replay(seed: 1, ActOnlyInSeed2);
+    }
+
+    [Fact, Slow]
+    public Task A_seed_without_actions_passes_if_QUORATE_SEED_selects_it() => OwnProcess.Run(static () =>
+    {
+        Environment.SetEnvironmentVariable(Chaos.SeedVariable, "1");
+        Chaos.Check(seeds: 3, ActOnlyInSeed2);
+        return Task.CompletedTask;
+    });
+
+    [Fact]
+    public void A_computer_fails_the_run_if_it_dials_only_unknown_servers()
+    {
+        var found = Assert.Throws<ChaosException>(static () => Dial("localhost"));
+        Assert.Equal("NeverConnects", found.Verdict);
+        Assert.Matches(@"job dialed only.*localhost.*computer\.Options\(ensemble\)", found.Message);
+        Dial("localhost,member-1");
+
+        // The partition shows that dialing a member is enough, because a fault may keep a correct program from connecting.
+        static void Dial(string servers) => Chaos.Replay("members 1\nclient 1 program=job\nat 3s cut c1 | others for 60s", async world =>
+        {
+            var ensemble = world.Ensemble(members: 1);
+            world.Computer("job").Run(async computer =>
+            {
+                await Task.Delay(TimeSpan.FromSeconds(5), computer.Time);
+                await using var connection = new QuorateConnection(computer.Options(ensemble) with { ConnectionString = servers });
+                await connection.Election("/jobs").AcquireLeadershipAsync();
+            });
+            await world.StormAsync(Faults.Partitions, TimeSpan.FromSeconds(30));
+        });
+    }
+
+    [Fact]
     public void Options_that_an_existing_resource_would_ignore_are_rejected() => Chaos.Check(seeds: 1, static async world =>
     {
         _ = (world.Resource("ledger"), world.Database("invoices"), world.WebService("payments"));
@@ -83,5 +175,13 @@ public class RequirementTests
             world.RequireAlways(Requirement.That("Balanced", static () => "The books do not balance."));
         }));
         Assert.Equal("Balanced", found.Verdict);
+    }
+
+    private static async Task ActOnlyInSeed2(ChaosWorld world)
+    {
+        var shop = world.Database("shop");
+        world.Computer("job").Run(_ => Task.FromResult(world.Seed == 2 && shop.Key("bills").Act(7)));
+        await world.CalmAsync(TimeSpan.FromSeconds(1));
+        world.Require(shop.NeverTwoActors, shop.NeverAcceptsOlder);
     }
 }
