@@ -407,10 +407,10 @@ internal sealed class ChaosRun : IEventTarget
 
     private void Require(Requirement requirement, TimedAct? after)
     {
-        if (_world is not { Checkers.Violation: null })
-            return;
         if (requirement.Actions is { } actions)
             SawAction[(actions.Requirement, actions.Resource)] = actions.Any();
+        if (_world is not { Checkers.Violation: null })
+            return;
         var finding = WorldThread.Current?.Running is { } caller ? caller.Outside(requirement.Find) : requirement.Find();
         if (finding is not { } found)
             return;

@@ -80,6 +80,15 @@ public class RequirementTests
     }
 
     [Fact]
+    public void An_invariant_without_actions_fails_the_check_even_if_the_test_awaits_no_period() =>
+        Assert.Throws<InvalidOperationException>(static () => Chaos.Check(seeds: 1, static world =>
+        {
+            world.Computer("job").Run(static _ => Task.CompletedTask);
+            world.RequireAlways(world.Resource("ledger").NeverTwoActors);
+            return Task.CompletedTask;
+        }));
+
+    [Fact]
     public void An_action_after_the_only_check_of_a_requirement_does_not_count() =>
         Assert.Throws<InvalidOperationException>(static () => Chaos.Check(seeds: 1, static async world =>
         {
