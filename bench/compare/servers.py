@@ -32,7 +32,7 @@ TUNING = ['-Xms2g', '-Xmx2g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=50', '-XX:+U
 LIGHT_JVM = ['-Xms256m', '-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:+PerfDisableSharedMem']
 TIMING = ['tickTime=2000', 'initLimit=10', 'syncLimit=5']  # as in ZooKeeper's zoo_sample.cfg
 # Brings ZooKeeper's leader timeout (syncLimit ticks) close to Quorate's 0.5 s. The last two settings compensate for the shorter tick.
-SHORT_TICKS = ['tickTime=200', 'syncLimit=3', 'initLimit=100', 'maxSessionTimeout=40000']
+SHORT_TICKS = ('tickTime=200', 'syncLimit=3', 'initLimit=100', 'maxSessionTimeout=40000')
 NEW_CERTIFICATE = ['openssl', 'req', '-x509', '-nodes', '-days', '90', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256']
 FAILURES = (subprocess.CalledProcessError, OSError)
 
