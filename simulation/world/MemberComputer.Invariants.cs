@@ -10,18 +10,10 @@ internal sealed partial class MemberComputer
         Gate!.Rules.CheckInvariants();
     }
 
-    public void CheckBaseline()
+    public void CheckBaseline(IEnumerable<DiskFile> excused)
     {
-        Server!.CheckBaseline([.. Disk.Files.Select(static file => file.Name).Where(file => Disk.Has(file) && !MayBeSkipped(file))]);
+        Server!.CheckBaseline([.. Disk.Files.Select(static file => file.Name).Where(Disk.Has).Except(excused)]);
         Invariant.Holds(_connections.Count == 0 && _scheduler is { QueuedBytes: 0, HasWork: false });
         Gate!.Rules.CheckBaseline();
     }
-
-    /// <summary>
-    /// Returns whether a file may be a corrupt snapshot that recovery has skipped. Recovery must not delete a file that the superblock
-    /// names, so the file stays until a newer snapshot replaces it.
-    /// </summary>
-    private bool MayBeSkipped(DiskFile file) =>
-        file.Kind == DiskFileKind.Snapshot && Disk.Corruption.HasHappened
-        && !DurableLog.AsCached(Disk).NamedSnapshots.Any(named => named.Number > file.Number);
 }

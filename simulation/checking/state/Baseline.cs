@@ -8,6 +8,15 @@ internal sealed class Baseline(World world) : Checker
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
 
+    private readonly IReadOnlyList<SnapshotPointer>[] _snapshotsAtStart = new IReadOnlyList<SnapshotPointer>[world.Scenario.Servers];
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member)
+    {
+        var node = world.NodeOf(member);
+        _snapshotsAtStart[node] = DurableLog.SnapshotsNamedOn(world.Members[node].Disk);
+    }
+
     /// <summary>Stops all clients, and waits until the members have released all client state. The cluster must have converged.</summary>
     public void Run()
     {
@@ -70,11 +79,24 @@ internal sealed class Baseline(World world) : Checker
     private static bool IsServingMember(MemberComputer member) =>
         member.Server is { State: ServerState.Serving, WritesAreStopped: false, Raft.IsMember: true };
 
-    private static string? FindLeftover(MemberComputer member)
+    /// <summary>
+    /// Returns the corrupt snapshots that a member's recovery has skipped. Recovery must not delete a file that the superblock names, so
+    /// they stay until a newer snapshot replaces them.
+    /// </summary>
+    private IEnumerable<DiskFile> SkippedSnapshots(MemberComputer member)
+    {
+        if (!member.Disk.Corruption.HasHappened)
+            return [];
+        var named = DurableLog.SnapshotsNamedOn(member.Disk);
+        return _snapshotsAtStart[member.Node].Where(found => named.All(kept => kept.Number < found.Number))
+            .Select(static found => new DiskFile(DiskFileKind.Snapshot, found.Number));
+    }
+
+    private string? FindLeftover(MemberComputer member)
     {
         try
         {
-            member.CheckBaseline();
+            member.CheckBaseline(excused: SkippedSnapshots(member));
             return null;
         }
         catch (BrokenInvariantException e)

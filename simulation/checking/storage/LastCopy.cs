@@ -83,7 +83,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     {
         if (file.Kind != DiskFileKind.Journal)
             return false;
-        var snapshots = DurableLog.AsCached(disk).NamedSnapshots;
+        var snapshots = DurableLog.SnapshotsNamedOn(disk);
         return disk.Files.Where(later => later.Name.Kind == DiskFileKind.Journal && later.Name.Number > file.Number)
             .Select(static later => SegmentPreamble.Read(later.Cached(), later.Name.Number))
             .Where(static preamble => preamble.Condition == BlockCondition.Valid)

@@ -13,7 +13,7 @@ internal sealed class DurableLog
     private DurableLog(SimDisk disk, DiskFile without, Func<SimFile, byte[]> contentOf)
     {
         _contentOf = contentOf;
-        if (SuperblockOf(disk) is not { } superblock)
+        if (SuperblockOf(disk, contentOf) is not { } superblock)
             return;
         NamedSnapshots = superblock.Snapshots;
         foreach (var pointer in superblock.Snapshots)
@@ -59,6 +59,10 @@ internal sealed class DurableLog
     /// <param name="without">A journal segment or snapshot to leave out.</param>
     public static DurableLog AsReported(SimDisk disk, DiskFile without = default) =>
         new(disk, without, static file => file.ReportedFlushed());
+
+    /// <summary>Returns the snapshots that a disk's cached superblock names, without reading any other file.</summary>
+    public static IReadOnlyList<SnapshotPointer> SnapshotsNamedOn(SimDisk disk) =>
+        SuperblockOf(disk, static file => file.Cached())?.Snapshots ?? [];
 
     /// <summary>Returns whether an intact snapshot covers the given index.</summary>
     public bool IsInSnapshot(LogIndex index) => index <= _snapshot;
@@ -108,10 +112,10 @@ internal sealed class DurableLog
 
     private void RecordFlushMark(LogIndex flushed) => _proven = flushed > _proven ? flushed : _proven;
 
-    private SuperblockSlotReport? SuperblockOf(SimDisk disk)
+    private static SuperblockSlotReport? SuperblockOf(SimDisk disk, Func<SimFile, byte[]> contentOf)
     {
         var file = disk.Files.FirstOrDefault(static file => file.Name.Kind == DiskFileKind.Superblock);
-        var slots = file is null ? [] : DataFolderReport.Superblock(_contentOf(file), FormatVersion.ForTests);
+        var slots = file is null ? [] : DataFolderReport.Superblock(contentOf(file), FormatVersion.ForTests);
         return slots.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Generation);
     }
 
