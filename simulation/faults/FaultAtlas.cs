@@ -124,22 +124,25 @@ internal sealed class FaultAtlas(World world) : Checker
             return;
         var holders = (world.AreOthersImpaired ? Core : world.Members).ToList();
         var corrupt = holders.FindAll(static member => member.Disk.Corruption.HasHappened);
-        Loss = holders.Exists(member => HasEntry(member)(_committed))
-            || holders.Except(corrupt).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index)
-            ? FindUndecided(holders, corrupt)
-            : new(ExcuseReason.LostEntry, $"Entry {_committed.Index} was committed, but no member of the core has it any more: "
+        var isCommittedKept = holders.Exists(member => HasEntry(member)(_committed))
+            || holders.Except(corrupt).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index);
+        if (isCommittedKept)
+            Loss = world.Phase >= Phase.Calm && world.Leader is null ? FindUndecided(holders) : null;
+        else
+            Loss = new(ExcuseReason.LostEntry, $"Entry {_committed.Index} was committed, but no member of the core has it any more: "
                 + $"injected corruption has destroyed it on [{string.Join(' ', corrupt.Select(static member => member.Id))}].");
     }
 
     /// <summary>
-    /// Returns a legitimate reason for the cluster to have no leader, or null. There is one if every majority includes a corrupt member
-    /// that lost an entry which no reachable member can supply. That entry may have been committed with the help of an unreachable or
-    /// corrupt member, so no leader may be elected without it.
+    /// Returns a legitimate reason for the given members to have no leader, or null. There is one if every majority of them includes a
+    /// corrupt member that lost an entry which none of them can supply. That entry may have been committed with the help of an unreachable
+    /// or corrupt member, so no leader may be elected without it.
     /// </summary>
-    private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> corrupt)
+    public Excuse? FindUndecided(List<MemberComputer> holders)
     {
-        if (world.Phase < Phase.Calm || world.Leader is not null || world.DiskFirst is not { } writes)
+        if (IsCoreIntact || world.DiskFirst is not { } writes)
             return null;
+        var corrupt = holders.FindAll(static member => member.Disk.Corruption.HasHappened);
         var waiting = corrupt.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
         return waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(voter => !MayNotKnowLoss(voter))) ? null
             : new(ExcuseReason.UndecidedEntry, $"Injected corruption destroyed entry {writes.NewestOf(waiting[0].Id).Index} on member "

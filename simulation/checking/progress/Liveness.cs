@@ -316,6 +316,8 @@ internal sealed class Liveness(World world) : MemberChecker
         var majority = Array.FindAll(world.Members, health.IsInMajority);
         _ledAt = majority.Any(static member => member.Leads) ? now : _ledAt;
         TrackElectionTimeout(majority, hasLeader: _ledAt == now && !majority.Any(static member => member.Server!.RefusesClients));
+        if (_ledAt != now && world.FaultAtlas.FindUndecided(ReachableFrom(majority)) is not null)
+            _obstructedAt = now;
         var since = TrueTime.Later(health.Since, _obstructedAt);
         foreach (var member in majority)
             since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
@@ -334,6 +336,13 @@ internal sealed class Liveness(World world) : MemberChecker
             Demand("LeaderProgress", TrueTime.Later(_stalledSince, TrueTime.Later(health.Since, _roleChangedAt)),
                 OnAnyClock(3 * AllowedTimeout) + Slack, leader, "has led a healthy majority, but has committed nothing");
     }
+
+    /// <summary>Returns the healthy members that are connected to all of the given ones, including those themselves.</summary>
+    private List<MemberComputer> ReachableFrom(MemberComputer[] majority) =>
+    [
+        .. world.Members.Where(member =>
+            member.IsHealthy && majority.All(other => other == member || world.Network.IsClear(other.Node, member.Node))),
+    ];
 
     /// <summary>
     /// Updates the election timeout on which the deadline for electing a leader is based: the longest of any member of the healthy
