@@ -12,7 +12,13 @@ namespace Quorate.Simulation.Checking;
 internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, TreeAgreement states) : MemberChecker
 {
     private readonly HashSet<ServerId> _rejecting = [];
-    private bool _hasBegun, _hasAgreed;
+    private bool _hasBegun;
+    private TrueTime _agreedAt = TrueTime.Never;
+
+    private bool HasAgreed => _agreedAt != TrueTime.Never;
+
+    /// <summary>Returns whether the imported states differ, and the members had not yet agreed on one at the given time.</summary>
+    public bool IsUndecidedAt(TrueTime time) => zooKeeper.HasDifferences && time < _agreedAt;
 
     /// <summary>
     /// Returns whether the given member has discarded the state that it imported from ZooKeeper. Such a member is repaired like one with a
@@ -35,7 +41,7 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
     /// <inheritdoc/>
     public override void Started(ServerId member)
     {
-        if (zooKeeper.HasDifferences && !_hasAgreed)
+        if (zooKeeper.HasDifferences && !HasAgreed)
             states.From = LogIndex.Max;
     }
 
@@ -46,13 +52,13 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
         if (!_hasBegun)
             Begin(member, machine, entry);
         var isAlone = world.Scenario.Members + world.Scenario.Observers == 1;
-        if (!_hasAgreed && zooKeeper.HasDifferences && (isAlone || entry.Command.Kind == CommandKind.Membership))
+        if (!HasAgreed && zooKeeper.HasDifferences && (isAlone || entry.Command.Kind == CommandKind.Membership))
             Agree(machine, entry.Index);
     }
 
     private void Agree(Machine machine, LogIndex index)
     {
-        (_hasAgreed, states.From) = (true, index);
+        (_agreedAt, states.From) = (world.Now, index);
         world.HistoryCheckers.CommittedHistory.Model.AdoptRootData(machine.Tree.DataOf(Kernel.Trees.Tree.Root, out _).ToArray());
     }
 

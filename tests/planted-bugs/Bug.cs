@@ -811,6 +811,10 @@ internal enum Bug
     [Planted("The baseline", 3, "A member never deletes a corrupt snapshot that recovery has skipped.",
         IsForStateChecks = true, Scenario = "a-skipped-snapshot-is-deleted")]
     SkippedSnapshotForgotten,
+
+    [Planted("Takeover", 3, "If the imported states differ, the leader waits for an absent voter without a time limit.",
+        Scenario = "takeover-waits-for-a-tiebreaker")]
+    ComparisonWaitsForever,
 }
 
 /// <summary>The description of a planted bug.</summary>

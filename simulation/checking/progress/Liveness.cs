@@ -18,6 +18,12 @@ internal sealed class Liveness(World world) : MemberChecker
     /// </summary>
     private const int ElectionTimeouts = 6;
 
+    /// <summary>
+    /// How many configured election timeouts a leader may wait for absent voters, if the states imported from ZooKeeper differ
+    /// (kernel/docs/design/takeover.md#imports-that-differ).
+    /// </summary>
+    private const int ComparisonTimeouts = 10;
+
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     /// <summary>The last times at which a member had a leader, was not stopping, and heard from its leader or a follower.</summary>
@@ -328,8 +334,12 @@ internal sealed class Liveness(World world) : MemberChecker
             if (world.Leader?.Server!.Membership is { IsJoint: true } joint && joint.Find(member.Id) is null)
                 _leftOutAt[member.Node] = now;
             var due = TrueTime.Later(since, _leftOutAt[member.Node]);
-            Demand("Election", member.Server!.RefusesClients ? due : TrueTime.Later(due, _ledAt),
-                OnAnyClock(ElectionTimeouts * _electionTimeout) + Slack, member, "has been in a healthy majority, but has no leader");
+            var limit = OnAnyClock(ElectionTimeouts * _electionTimeout) + Slack;
+            Demand("Election", TrueTime.Later(due, _ledAt), limit, member, "has been in a healthy majority, but has no leader");
+            if (world.TakeoverRule?.IsUndecidedAt(due) == true)
+                limit += OnAnyClock(ComparisonTimeouts * _settings.ElectionTimeout);
+            if (member.Server!.RefusesClients)
+                Demand("Election", due, limit, member, "has been in a healthy majority, but refuses clients");
         }
         if (world.Leader is { } leader && leader.Server!.LogEnd > _committed
             && majority.All(member => (member.Term, member.KnownLeader) == (leader.Term, leader.Id)))
