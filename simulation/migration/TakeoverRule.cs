@@ -15,7 +15,8 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
     private bool _hasBegun;
     private TrueTime _agreedAt = TrueTime.Never;
 
-    private bool HasAgreed => _agreedAt != TrueTime.Never;
+    /// <summary>Whether the imported states differ, and the members have not yet agreed on one.</summary>
+    public bool IsUndecided => IsUndecidedAt(world.Now);
 
     /// <summary>Returns whether the imported states differ, and the members had not yet agreed on one at the given time.</summary>
     public bool IsUndecidedAt(TrueTime time) => zooKeeper.HasDifferences && time < _agreedAt;
@@ -41,7 +42,7 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
     /// <inheritdoc/>
     public override void Started(ServerId member)
     {
-        if (zooKeeper.HasDifferences && !HasAgreed)
+        if (IsUndecided)
             states.From = LogIndex.Max;
     }
 
@@ -52,7 +53,8 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
         if (!_hasBegun)
             Begin(member, machine, entry);
         var isAlone = world.Scenario.Members + world.Scenario.Observers == 1;
-        if (!HasAgreed && zooKeeper.HasDifferences && (isAlone || entry.Command.Kind == CommandKind.Membership))
+        var choosesState = isAlone || entry.Command.Kind == CommandKind.Membership;
+        if (IsUndecided && choosesState)
             Agree(machine, entry.Index);
     }
 

@@ -62,7 +62,7 @@ internal sealed class QuorumHealth(World world)
             return 0;
         if (world.StoppedWrites.HaveStopped)
             return 0;   // once writes are stopped, no leader may serve clients or expire sessions, so none counts as working
-        if (world.TakeoverRule?.IsUndecidedAt(world.Now) == true)
+        if (world.TakeoverRule?.IsUndecided == true)
             return 0;   // nor may a leader do so before the members have agreed on one of their differing imports
         var led = UInt128.One << leader.Node;
         foreach (var member in world.Members)
