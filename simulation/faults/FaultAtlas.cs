@@ -20,6 +20,8 @@ internal sealed class FaultAtlas(World world) : Checker
 {
     // Indexed by server id: the last entry that the member knew to be committed.
     private readonly LogIndex[] _knownCommitted = new LogIndex[byte.MaxValue + 1];
+    // Indexed by server id: the newest entry that the member had written when it last started with new corruption.
+    private readonly LogPosition[] _lost = new LogPosition[byte.MaxValue + 1];
     private LogPosition _committed;
 
     /// <summary>
@@ -114,6 +116,8 @@ internal sealed class FaultAtlas(World world) : Checker
             if (last.Index > _committed.Index && IsMajority(copies))
                 _committed = last;
         }
+        if (member.Disk.Corruption.IsUndetected && world.DiskFirst is { } writes)
+            _lost[member.Id.Value] = writes.NewestOf(member.Id);
         member.Disk.Corruption.Detected();
     }
 
@@ -140,12 +144,12 @@ internal sealed class FaultAtlas(World world) : Checker
     /// </summary>
     public Excuse? FindUndecided(List<MemberComputer> holders)
     {
-        if (IsCoreIntact || world.DiskFirst is not { } writes)
+        if (IsCoreIntact)
             return null;
         var corrupt = holders.FindAll(static member => member.Disk.Corruption.HasHappened);
-        var waiting = corrupt.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
+        var waiting = corrupt.FindAll(member => !holders.Exists(other => CanSupply(other, _lost[member.Id.Value])));
         return waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(voter => !MayNotKnowLoss(voter))) ? null
-            : new(ExcuseReason.UndecidedEntry, $"Injected corruption destroyed entry {writes.NewestOf(waiting[0].Id).Index} on member "
+            : new(ExcuseReason.UndecidedEntry, $"Injected corruption destroyed entry {_lost[waiting[0].Id.Value].Index} on member "
                 + $"{waiting[0].Id}. No other reachable member can supply it, and they cannot tell whether it was committed.");
     }
 

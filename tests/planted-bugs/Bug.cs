@@ -815,6 +815,10 @@ internal enum Bug
     [Planted("Takeover", 3, "If the imported states differ, the leader waits for an absent voter without a time limit.",
         Scenario = "takeover-waits-for-a-tiebreaker")]
     ComparisonWaitsForever,
+
+    [Planted("Corrupt members", 3, "After a torn tail, a member waits for the entry that it was writing as if it had acknowledged it.",
+        Scenario = "a-repaired-member-loses-power")]
+    TornTailNeedsRepair,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -38,6 +38,7 @@ internal sealed class Liveness(World world) : MemberChecker
     private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
     private (Term Term, TrueTime At) _firstElection;
     private TrueTime _roleChangedAt, _installedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
+    private TrueTime _incompleteAt;      // when a member was last unhealthy, or cut off from the healthy majority
     private TimeSpan _electionTimeout;   // the longest election timeout in the healthy majority since it last had a leader
     private LogIndex _committed;
     private long _lostFrames, _load, _demand;
@@ -288,7 +289,7 @@ internal sealed class Liveness(World world) : MemberChecker
     {
         if (index <= _committed)
             return;
-        if (_stalledSince + _settings.HeartbeatInterval < world.Now)
+        if (_stalledSince < world.Now)
             Justify(OnAnyClock(2 * (world.Now - _stalledSince)));
         (_committed, _stalledSince) = (index, TrueTime.Never);
     }
@@ -322,7 +323,10 @@ internal sealed class Liveness(World world) : MemberChecker
         var majority = Array.FindAll(world.Members, health.IsInMajority);
         _ledAt = majority.Any(static member => member.Leads) ? now : _ledAt;
         TrackElectionTimeout(majority, hasLeader: _ledAt == now && !majority.Any(static member => member.Server!.RefusesClients));
-        if (_ledAt != now && world.FaultAtlas.FindUndecided(ReachableFrom(majority)) is not null)
+        var reachable = ReachableFrom(majority);
+        if (reachable.Count < world.Members.Length)
+            _incompleteAt = now;
+        if (_ledAt != now && world.FaultAtlas.FindUndecided(reachable) is not null)
             _obstructedAt = now;
         var since = TrueTime.Later(health.Since, _obstructedAt);
         foreach (var member in majority)
@@ -336,7 +340,7 @@ internal sealed class Liveness(World world) : MemberChecker
             var due = TrueTime.Later(since, _leftOutAt[member.Node]);
             var limit = OnAnyClock(ElectionTimeouts * _electionTimeout) + Slack;
             Demand("Election", TrueTime.Later(due, _ledAt), limit, member, "has been in a healthy majority, but has no leader");
-            if (world.TakeoverRule?.IsUndecidedAt(due) == true)
+            if (world.TakeoverRule?.IsUndecidedAt(due) == true && _incompleteAt >= due)
                 limit += OnAnyClock(ComparisonTimeouts * _settings.ElectionTimeout);
             if (member.Server!.RefusesClients)
                 Demand("Election", due, limit, member, "has been in a healthy majority, but refuses clients");
