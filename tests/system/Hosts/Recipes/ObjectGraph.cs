@@ -47,7 +47,16 @@ internal static class ObjectGraph
     }
 
     private static FieldInfo[] FieldsOf(Type? type) =>
-        type is null ? [] : [.. type.GetFields(Declared).Where(static one => MayHoldObjects(one.FieldType)), .. FieldsOf(type.BaseType)];
+        type is null ? [] : [.. type.GetFields(Declared).Where(IsFollowed), .. FieldsOf(type.BaseType)];
+
+    private static bool IsFollowed(FieldInfo field) => MayHoldObjects(field.FieldType) && !IsFreeList(field);
+
+    /// <summary>
+    /// Whether the field holds idle operations or cancellation callbacks for reuse. Their number is the peak of concurrent requests, which
+    /// depends on scheduling: a cache that has fallen behind reads all changed znodes at once.
+    /// </summary>
+    private static bool IsFreeList(FieldInfo field) =>
+        field.FieldType.Name == typeof(OperationPool<>).Name || field.Name == "FreeNodeList";
 
     private static bool MayHoldObjects(Type type) => !(type.IsPrimitive || type.IsEnum || type.IsPointer || type.IsFunctionPointer);
 }
