@@ -15,7 +15,7 @@ internal static class ReportRows
         var isOfRoot = FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0;
         if (!isOfRoot || FolderAccess.IsOfGroup(folder))
             return;
-        var holdsOnlyExport = isExport && DataFolder.OtherNames(folder).All(static name => name is "version-2");
+        var holdsOnlyExport = isExport && FolderEntries.OtherNames(folder).All(static name => name is "version-2");
         var chown = holdsOnlyExport ? $"chown -R USER {FolderAccess.QuotedTree(folder)}" : FolderAccess.CommandToChown(folder, "USER");
         Write("owner", $"root; if the server runs as another user: {chown}"
             + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
@@ -25,7 +25,7 @@ internal static class ReportRows
         static string CommandToOpen(string? above) =>
             above is not null && FileStatus.Of(above) is { Owner: 0, Mode: var mode } && !mode.HasFlag(UnixFileMode.OtherExecute)
             && Directory.EnumerateFileSystemEntries(above).Take(2).Count() == 1
-                ? $" && chmod o+x {DataFolder.Quoted(above)}{CommandToOpen(Path.GetDirectoryName(above))}" : "";
+                ? $" && chmod o+x {ShellText.Quoted(above)}{CommandToOpen(Path.GetDirectoryName(above))}" : "";
     }
 
     public static string Count(long count, string what) =>

@@ -105,7 +105,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost), MemberHosts = hosts },
             settings.HandshakeTimeout, _clientLog);
         if (settings.MayFoundEnsemble)
-            DataFolder.RefuseDataNearby(
+            EmptyStart.RefuseDataNearby(
                 options.DataDir, options.DataLogDir ?? options.DataDir, isMember: options.Peers is not null, options.ImageDataDir);
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)

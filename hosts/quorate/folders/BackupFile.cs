@@ -23,7 +23,7 @@ internal sealed class BackupFile : IDisk
     {
         _path = Path.GetFullPath(path);
         _replaces = replaces;
-        DataFolder.RefuseAsOutput(_path);
+        FolderEntries.RefuseAsOutput(_path);
         if (Directory.Exists(_path))
             throw new StartRefusedException($"{_path} is a directory. Specify a file name: --to FILE.");
         if (!Directory.Exists(Path.GetDirectoryName(_path)))

@@ -55,7 +55,7 @@ internal static class Export
             source = Path.GetFullPath(source is BackupPipe.Standard ? "/dev/stdin" : source);
             logs = logs ?? journal;
             var target = new ZooKeeperDataDir(to);
-            var isRunning = ReadOnlyFiles.FolderExists(source) && DataFolder.HolderOf(source) is not null;
+            var isRunning = ReadOnlyFiles.FolderExists(source) && FolderHolder.Of(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;
             if (stopWrites)
             {
@@ -77,7 +77,7 @@ internal static class Export
             var superblock = isStopped ? Superblock(source) : null;
             await wait.Pass(cutover, cancel);
             // Every startup rewrites the superblock, so comparing it also detects a server that started and stopped again.
-            if (isStopped && (DataFolder.HolderOf(source) is not null || !Superblock(source).SequenceEqual(superblock)))
+            if (isStopped && (FolderHolder.Of(source) is not null || !Superblock(source).SequenceEqual(superblock)))
                 throw new StartRefusedException($"A server was started on {source} during the export, so its writes would be missing. "
                     + "Stop all members, make sure nothing restarts them, and run the command again.");
             target.Write(export);

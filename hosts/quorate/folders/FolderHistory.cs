@@ -27,7 +27,7 @@ internal static class FolderHistory
                 throw new StartRefusedException($"{folder} is incomplete: {StoppedMember.NoJournal}");
             if (inspection.Refusal is null || inspection.FailedEntry is not null)
                 return inspection;
-            if (attempt == Attempts || DataFolder.HolderOf(folder, acceptsCopy: true) is null)
+            if (attempt == Attempts || FolderHolder.Of(folder, acceptsCopy: true) is null)
                 throw new StartRefusedException($"{folder}: {inspection.Refusal}");
         }
     }

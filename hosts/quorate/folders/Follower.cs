@@ -107,7 +107,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
                 + "not do so again: it has lost writes it acknowledged. In that case, move everything but myid out of the directory, "
                 + $"start quorate serve, and run this on another member: quorate members replace {_options.Settings.Id}");
         Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: "
-            + $"quorate import --take-over {DataFolder.Quoted(_options.ConfigFile!)}");
+            + $"quorate import --take-over {ShellText.Quoted(_options.ConfigFile!)}");
         // Keep tailing until a takeover is requested and the client port can be bound. The port acts as a lock: while this process holds
         // it, ZooKeeper cannot start here again.
         string? reported = null;

@@ -141,7 +141,7 @@ internal static class ImportCommand
         Console.WriteLine($"Imported {Path.GetFullPath(from)} into {to}.");
         PrintSummary(summary);
         ReportRows.WriteOwner(to);
-        ReportRows.Write("serve it", $"quorate serve {(config is null ? "--dataDir " : "")}{DataFolder.Quoted(config ?? to)}");
+        ReportRows.Write("serve it", $"quorate serve {(config is null ? "--dataDir " : "")}{ShellText.Quoted(config ?? to)}");
     }
 
     public static void PrintSummary(ImportSummary summary)

@@ -34,7 +34,7 @@ internal static class Inspect
             if (path == BackupPipe.Standard || File.Exists(path = Path.GetFullPath(path)))
                 return parsed.GetValue(json) || parsed.GetValue(tree) || parsed.GetValue(records)
                     ? throw new StartRefusedException($"{path} is a file, but --json, --tree and --records require a data directory. "
-                        + $"Restore the backup and inspect the result: quorate restore {DataFolder.Quoted(path)} --to NEWDIR")
+                        + $"Restore the backup and inspect the result: quorate restore {ShellText.Quoted(path)} --to NEWDIR")
                     : OfBackup(path);
             var logPath = Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? path);
             using var files = new ReadOnlyFiles(path, logPath);
@@ -81,7 +81,7 @@ internal static class Inspect
     private static void RefuseLocked(string folder, string logFolder)
     {
         foreach (var path in (string[])[folder, logFolder])
-            if (DataFolder.HolderOf(path, acceptsCopy: true) is { } holder)
+            if (FolderHolder.Of(path, acceptsCopy: true) is { } holder)
                 throw new StartRefusedException($"{path} is in use by {holder}, which is modifying its files. Stop that server first.");
     }
 }

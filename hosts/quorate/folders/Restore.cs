@@ -43,7 +43,7 @@ internal static class Restore
     {
         if ((file != BackupPipe.Standard && Directory.Exists(file)) || MemberFolder.IsConfig(file))
             throw new StartRefusedException(
-                $"{file} is not a backup file. To create one from a member, run: quorate snapshot {DataFolder.Quoted(file)} --to FILE");
+                $"{file} is not a backup file. To create one from a member, run: quorate snapshot {ShellText.Quoted(file)} --to FILE");
         var backup = BackupFile.Read(file);
         if (backup.Summary is not { } summary)
             throw new StartRefusedException($"{file}, {backup.Refusal}");
@@ -72,7 +72,7 @@ internal static class Restore
         Console.WriteLine($"Restored {(file == BackupPipe.Standard ? "standard input" : Path.GetFullPath(file))} into {to}.");
         BackupReport.Write(summary);
         ReportRows.WriteOwner(to);
-        ReportRows.Write("serve it", $"quorate serve --dataDir {DataFolder.Quoted(to)}");
+        ReportRows.Write("serve it", $"quorate serve --dataDir {ShellText.Quoted(to)}");
         ReportRows.Write("", "for a cluster, use this directory as this member's dataDir, and start all others on empty directories");
         Console.WriteLine("This directory starts a new cluster, which rejects members of the old one. "
             + "Before starting it, stop those members and move everything but myid out of their data directories.");

@@ -69,7 +69,7 @@ internal static class Snapshot
                 throw new StartRefusedException($"{to} is a configuration file, not a backup. Specify a different file with --to.");
             using var pipe = BackupPipe.Open(to);
             using var file = new BackupFile(pipe?.Draft ?? to, force);
-            var isRunning = zxid is null && DataFolder.HolderOf(folder) is not null;
+            var isRunning = zxid is null && FolderHolder.Of(folder) is not null;
             if (zxid is { } earlier)
                 Write(FolderHistory.Read(folder, Path.GetFullPath(logs ?? dataLogDir ?? folder), () => new(earlier)), file);
             else if (isRunning)
@@ -89,7 +89,7 @@ internal static class Snapshot
                 : "the stopped member";
             Console.WriteLine($"Wrote a backup of {source} to {target}.");
             BackupReport.Write(summary);
-            var name = pipe is null ? DataFolder.Quoted(to) : "FILE";
+            var name = pipe is null ? ShellText.Quoted(to) : "FILE";
             var consent = summary.IsConfirmed || summary.IsEarlier ? "" : " --unconfirmed";
             ReportRows.Write("restore it", $"quorate restore {name} --to NEWDIR{consent}");
             return 0;

@@ -31,7 +31,7 @@ internal static class StoppedMember
         new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
         // This command does not lock the data directory, because that would prevent a server from starting. So check that no server started
         // while the files were being read.
-        if (DataFolder.HolderOf(folder) is { } holder)
+        if (FolderHolder.Of(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");
         if (logs is null && LacksJournal(inspection, found))
             throw new StartRefusedException($"{folder} is incomplete: {NoJournal}{(acceptsLoss ? IfJournalIsLost : "")}");

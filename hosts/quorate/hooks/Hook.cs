@@ -100,7 +100,7 @@ internal static class Hook
         var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(dataDir));
         if (!ReadOnlyFiles.FolderExists(folder))
             return;
-        if (DataFolder.HolderOf(folder) is not null)
+        if (FolderHolder.Of(folder) is not null)
             throw new StartRefusedException($"A server is still running on {folder}. Stop it first.");
         var retired = $"{folder}-until-{Timestamp()}";
         FileSync.RenameFolder(folder, retired);

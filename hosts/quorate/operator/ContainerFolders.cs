@@ -30,9 +30,9 @@ internal static class ContainerFolders
     private static string? FindLockedFolder(string process) => DiskErrors.ReadOr(null, () => Path.GetDirectoryName(
         Directory.EnumerateFileSystemEntries($"{process}/fd").Select(TargetOf).FirstOrDefault(IsLockFile)));
 
-    private static bool IsLockFile(string? path) => Path.GetFileName(path) == DataFolder.LockName;
+    private static bool IsLockFile(string? path) => Path.GetFileName(path) == FolderEntries.LockName;
 
     private static string? TargetOf(string link) => DiskErrors.ReadOr(null, () => new FileInfo(link).LinkTarget);
 
-    private static bool IsLocked(string folder) => Directory.Exists(folder) && DataFolder.HolderOf(folder, acceptsCopy: true) is not null;
+    private static bool IsLocked(string folder) => Directory.Exists(folder) && FolderHolder.Of(folder, acceptsCopy: true) is not null;
 }

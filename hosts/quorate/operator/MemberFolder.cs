@@ -44,7 +44,7 @@ internal static class MemberFolder
     {
         var named = Find(place).DataDir;
         var folder = Path.GetFullPath(named);
-        if (!ReadOnlyFiles.FolderExists(folder) || DataFolder.HolderOf(folder) is not { } holder)
+        if (!ReadOnlyFiles.FolderExists(folder) || FolderHolder.Of(folder) is not { } holder)
             throw new StartRefusedException(DescribeNoServer(place, named, folder));
         if (new TakeoverFiles(folder, folder).IsFollowing)
             throw new StartRefusedException(

@@ -137,7 +137,7 @@ internal static class Ensemble
         if (members.Find(static member => member.LacksControlSocket) is { } unreachable)
             Console.WriteLine($"  note      quorate status needs a control socket, which could not be created. See {unreachable.Log}");
         else
-            Console.WriteLine($"  status    quorate status {DataFolder.Quoted(members[0].Folder)}");
+            Console.WriteLine($"  status    quorate status {ShellText.Quoted(members[0].Folder)}");
         if (StartupMessage.PathAdvice is { } advice)
             Console.WriteLine($"  note      {advice}");
         Console.WriteLine("  stop      Ctrl-C");
@@ -174,6 +174,6 @@ internal static class Ensemble
             return;
         Console.WriteLine($"Member {member.Id} {member.ExitText}. Its log, {member.Log}, ends with: {last}");
         if (!stop.IsCancellationRequested)
-            Console.WriteLine($"  to restart it: quorate serve {DataFolder.Quoted(member.Config)}");
+            Console.WriteLine($"  to restart it: quorate serve {ShellText.Quoted(member.Config)}");
     }
 }

@@ -190,7 +190,7 @@ internal sealed class HostReporter(
 
         // Recreate a missing control socket only if the data directory still belongs to this server, that is, it was not emptied or
         // replaced.
-        var ownsFolder = File.Exists(Path.Combine(folder.Path, DataFolder.LockName)) && folder.FindLost() is null;
+        var ownsFolder = File.Exists(Path.Combine(folder.Path, FolderEntries.LockName)) && folder.FindLost() is null;
         if (ownsFolder)
             Control?.Restore();
         return Examine();
@@ -333,7 +333,7 @@ internal sealed class HostReporter(
             if (folder.LogPath != folder.Path)
                 FolderAccess.Check(folder.LogPath, "dataLogDir");
             foreach (var used in PathsOf(folder))
-                DataFolder.RefuseLinks(used);
+                FolderEntries.RefuseLinks(used);
             return null;
         }
         catch (StartRefusedException e)
@@ -353,7 +353,7 @@ internal sealed class HostReporter(
         if (disk.FindTruncated() is { } truncated)
             return DiskRules.FileTruncated(truncated);
 
-        string[] needed = [Path.Combine(folder.Path, DataFolder.LockName), Path.Combine(folder.LogPath, JournalLocation.IdFile)];
+        string[] needed = [Path.Combine(folder.Path, FolderEntries.LockName), Path.Combine(folder.LogPath, JournalLocation.IdFile)];
         if ((disk.FindLost() ?? Array.Find(needed, static path => !File.Exists(path))) is { } missing)
             return DiskRules.FileMissing(missing);
         if (JournalLocation.FindChanged(folder.Path, folder.LogPath) is { } mismatch)
@@ -361,7 +361,7 @@ internal sealed class HostReporter(
         if (Control?.Path is { } socket && !File.Exists(socket))
             return DiskRules.SocketMissing(socket);
         if (options.Peers?.KeepsId?.Invoke() == false)
-            return DiskRules.MyidChanged(options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
+            return DiskRules.MyidChanged(options.Settings.Id, ShellText.Quoted(Path.Combine(folder.Path, "myid")));
         return null;
     }
 }

@@ -268,7 +268,7 @@ internal sealed class EnsembleOptionsBuilder
     }
 
     private static string DescribeId(string path) =>
-        $"this server's id, the N in its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
+        $"this server's id, the N in its own server.N line, as in: echo N > {ShellText.Quoted(path)}";
 
     /// <summary>Returns this server's id from quorate.myId or the myid file; null if neither exists.</summary>
     private ServerId? ReadId(string dataDir)
@@ -303,7 +303,7 @@ internal sealed class EnsembleOptionsBuilder
             FolderAccess.Check(dataDir, "dataDir");
             if (!File.Exists(path))
                 throw;
-            var file = DataFolder.Quoted(path);
+            var file = ShellText.Quoted(path);
             throw new StartRefusedException($"{e.Message} Run as root: chown {FolderAccess.UserName} {file} && chmod u+r {file}", e);
         }
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)

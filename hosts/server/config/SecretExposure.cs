@@ -31,7 +31,7 @@ internal static class SecretExposure
     private static string Remedy(string path, string dataDir)
     {
         const string AsRoot = "On a read-only pod volume, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run:";
-        var name = DataFolder.Quoted(path);
+        var name = ShellText.Quoted(path);
         if (FolderAccess.OwnersAfterRoot(Path.GetFullPath(dataDir)) is { Length: > 0 } owners)
             return $"{AsRoot} chown {owners} {name} && chmod {(owners.Contains(':', StringComparison.Ordinal) ? "ug" : "u")}+r,o= {name}";
         return FileStatus.Of(path) is { } file && file.Owner != FileStatus.User()

@@ -80,7 +80,7 @@ internal sealed class AuditCursor : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartRefusedException($"audit.enable=true needs {path}: {e.Message} "
-                + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device and the file's owner."), e);
+                + (DiskErrors.IsFull(e) ? DiskErrors.MakeRoom : "Check the device and the file's owner."), e);
         }
         var begun = MemoryMarshal.Read<AuditPosition>(bytes.AsSpan(BegunAt));
         Last = begun with { Number = Math.Max(begun.Number, BitConverter.ToInt64(bytes, MadeAt)) };

@@ -3,6 +3,8 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Classifies file system exceptions, for example to distinguish a full disk from a failed one.</summary>
 internal static class DiskErrors
 {
+    public const string MakeRoom = "Free some space or inodes on its device.";
+
     // Values of Exception.HResult, which holds the errno on Unix and an HRESULT on Windows.
     private const int NoSpace = 28;
     private const int QuotaExceededOnLinux = 122;

@@ -50,7 +50,7 @@ internal static partial class FolderAccess
             if (HasAcl(folder, "access") && !HasAcl(folder, "default"))
                 throw new StartRefusedException($"{key}={folder} has a POSIX ACL that new files do not inherit, so its users could not use "
                     + "files owned by root. Run the command as the server's user, or first run: "
-                    + $"setfacl -dm u:USER:rwx {DataFolder.Quoted(folder)}");
+                    + $"setfacl -dm u:USER:rwx {ShellText.Quoted(folder)}");
         }
         else if (status.Mode.HasFlag(UnixFileMode.OtherWrite))
         {
@@ -72,10 +72,10 @@ internal static partial class FolderAccess
         if (denied is null)
             return;
         if (denied != folder)
-            DataFolder.RefuseLinks(folder);   // report symlinks first, because the suggested chown would not change their targets
+            FolderEntries.RefuseLinks(folder);   // report symlinks first, because the suggested chown would not change their targets
 
         var other = ForeignNames(folder).FirstOrDefault();
-        var hasZooKeeperFolder = CanList(folder) && DataFolder.OtherNames(folder).Contains("version-2");
+        var hasZooKeeperFolder = CanList(folder) && FolderEntries.OtherNames(folder).Contains("version-2");
         if (other is not null && !hasZooKeeperFolder && !FilesOfServer(folder).Any())
         {
             var own = Path.Combine(folder, "quorate");
@@ -117,7 +117,7 @@ internal static partial class FolderAccess
         var user = FileStatus.Of(dataDir)?.Owner;
         if (user > Root)
             throw new StartRefusedException($"{dataDir} belongs to user {user}, who could not use a new {folder} owned by root. First run: "
-                + $"install -d -m 700 -o {user} {DataFolder.Quoted(folder)}");
+                + $"install -d -m 700 -o {user} {ShellText.Quoted(folder)}");
     }
 
     /// <summary>
@@ -131,7 +131,7 @@ internal static partial class FolderAccess
         if (ServiceSandbox.FindRefusal(Path.GetFullPath(folder)) is { } ofSandbox)
             return ofSandbox;
         return $"{folder} is not accessible: {UserName} cannot enter one of its parent directories. Give this user execute permission on "
-            + $"that directory. To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}";
+            + $"that directory. To find it, run as root: namei -l {ShellText.Quoted(Path.GetFullPath(folder))}";
     }
 
     /// <summary>Returns the command, to be run as root, that gives this user access to a directory and creates it if necessary.</summary>
@@ -140,7 +140,7 @@ internal static partial class FolderAccess
     /// </remarks>
     public static string CommandToOwn(string folder)
     {
-        var create = Directory.Exists(folder) ? "" : $"mkdir -p {DataFolder.Quoted(folder)} && ";
+        var create = Directory.Exists(folder) ? "" : $"mkdir -p {ShellText.Quoted(folder)} && ";
         var parent = Path.GetDirectoryName(folder) ?? folder;
         var volume = Array.Find([folder, parent], static it => IsOfGroup(it) && !IsDenied(it));
         var (owner, rights) = volume is null ? (UserName, "u+rwX") : ($"{UserName}:{FileStatus.Of(volume)?.Group}", "ug+rwX");
@@ -162,7 +162,7 @@ internal static partial class FolderAccess
     {
         if (OperatingSystem.IsWindows() || !Directory.Exists(folder))
             return true;
-        return CanList(folder) && !File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit) && !DataFolder.OtherNames(folder).Any();
+        return CanList(folder) && !File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit) && !FolderEntries.OtherNames(folder).Any();
     }
 
     // Read permission is enough to list the entries' names, even without execute permission on the directory.
@@ -178,14 +178,14 @@ internal static partial class FolderAccess
         if (IsDedicated(folder))
             return [new(tree, IsTree: true)];
 
-        string[] own = CanList(folder) ? [.. DataFolder.OwnEntries(folder).Order(StringComparer.Ordinal)] : [];
+        string[] own = CanList(folder) ? [.. FolderEntries.OwnEntries(folder).Order(StringComparer.Ordinal)] : [];
         var setAside = Array.Find(own, static path => Path.GetFileName(path) is "set-aside");
         var paths = own.Where(path => path != setAside).Select(PatternOf).Distinct().ToList();
         if (needsFolder || paths.Count == 0)
             paths.Insert(0, tree);
         List<Target> targets = [new(string.Join(' ', paths), IsTree: false)];
         if (setAside is not null)
-            targets.Add(new(DataFolder.Quoted(setAside), IsTree: true));
+            targets.Add(new(ShellText.Quoted(setAside), IsTree: true));
         return targets;
     }
 
@@ -194,7 +194,7 @@ internal static partial class FolderAccess
     {
         const int Digits = 16;
         var isNumbered = DiskFiles.FileOf(Path.GetFileName(path)) is { Kind: DiskFileKind.Journal or DiskFileKind.Snapshot };
-        return isNumbered ? DataFolder.Quoted(path[..^Digits]) + new string('?', Digits) : DataFolder.Quoted(path);
+        return isNumbered ? ShellText.Quoted(path[..^Digits]) + new string('?', Digits) : ShellText.Quoted(path);
     }
 
     /// <summary>
@@ -225,7 +225,7 @@ internal static partial class FolderAccess
     {
         var isLink = FileStatus.Of(folder, followsLink: false) is { IsLink: true };
         var tree = isLink ? $"{folder}/" : folder;
-        return DataFolder.Quoted(tree);
+        return ShellText.Quoted(tree);
     }
 
     /// <summary>
@@ -274,7 +274,7 @@ internal static partial class FolderAccess
 
     /// <summary>Returns the names of the visible entries that belong neither to this server nor to ZooKeeper.</summary>
     private static IEnumerable<string> ForeignNames(string folder) =>
-        CanList(folder) ? DataFolder.OtherNames(folder).Where(static name => name is not ("version-2" or "zoo.cfg" or ['.', ..])) : [];
+        CanList(folder) ? FolderEntries.OtherNames(folder).Where(static name => name is not ("version-2" or "zoo.cfg" or ['.', ..])) : [];
 
     /// <summary>
     /// Gives a new file or directory its parent's owner if root created it, and its parent's group if the parent is a group-owned volume.
@@ -329,7 +329,7 @@ internal static partial class FolderAccess
 
     // Only the files that a running server modifies, which excludes the markers of a takeover.
     private static IEnumerable<string> FilesOfServer(string folder) =>
-        DataFolder.OwnEntries(folder).Where(static path => Path.GetFileName(path) is not ("quorate.following" or "quorate.taken-over"));
+        FolderEntries.OwnEntries(folder).Where(static path => Path.GetFileName(path) is not ("quorate.following" or "quorate.taken-over"));
 
     private static bool IsDenied(string path)
     {

@@ -46,7 +46,7 @@ internal static class JournalLocation
         {
             throw new StartRefusedException(
                 $"{LocationFile} in {dataDir} or {IdFile} in {dataLogDir} cannot be read or written: {e.Message} "
-                + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device and the permissions of both files."), e);
+                + (DiskErrors.IsFull(e) ? DiskErrors.MakeRoom : "Check the device and the permissions of both files."), e);
         }
     }
 
@@ -81,7 +81,7 @@ internal static class JournalLocation
     /// </summary>
     public static string? FindChanged(string dataDir, string dataLogDir) => FindMismatch(dataDir, dataLogDir) is null ? null
         : $"{IdFile} in {dataLogDir} no longer matches {LocationFile}, so a restart would fail. Leave the directories as they are, "
-            + $"and run: rm {DataFolder.Quoted(Path.Combine(dataDir, LocationFile))}";
+            + $"and run: rm {ShellText.Quoted(Path.Combine(dataDir, LocationFile))}";
 
     /// <summary>Whether two data folders refer to the same journal, so that one is a copy of the other.</summary>
     public static bool IsSame(string dataDir, string other) => Known(dataDir) is var (id, _) && id == Known(other)?.Id;

@@ -49,7 +49,7 @@ internal static class PrivateFiles
     /// <inheritdoc cref="Replace" path="/exception"/>
     public static void WriteText(string path, string text)
     {
-        DataFolder.RefuseAsOutput(path);
+        FolderEntries.RefuseAsOutput(path);
         var appending = new FileStreamOptions { Mode = FileMode.Append, Access = FileAccess.Write, Share = FileShare.ReadWrite };
         using var file = new StreamWriter(IsStream(path) ? SafePaths.Open(path, appending) : Replace(path, FileShare.Read));
         file.Write(text);
@@ -97,7 +97,7 @@ internal static class PrivateFiles
         if (FileStatus.Of(path) is { IsRegular: true, Links: > 1 } file && Path.GetDirectoryName(path) is { } parent
             && FileStatus.Of(parent) is { Owner: not 0 } folder && folder.Owner != file.Owner && !FolderAccess.IsOfGroup(parent))
             throw new StartRefusedException($"{path} is a hard link to a file that does not belong to the directory's owner. Remove it. "
-                + $"If it is one of the server's files, run as root: chown {folder.Owner} {DataFolder.Quoted(path)}");
+                + $"If it is one of the server's files, run as root: chown {folder.Owner} {ShellText.Quoted(path)}");
     }
 
     /// <summary>Creates a private folder. Its parent must exist.</summary>
@@ -134,7 +134,7 @@ internal static class PrivateFiles
         {
             var isOfGroup = FolderAccess.IsOfGroup(folder);
             var others = isOfGroup ? OutsideGroup : Others;
-            var paths = DataFolder.OwnEntries(folder).Where(static path => new FileInfo(path).LinkTarget is null).ToList();
+            var paths = FolderEntries.OwnEntries(folder).Where(static path => new FileInfo(path).LinkTarget is null).ToList();
             var isVolumeOfOtherUser = isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User();
             if (!isVolumeOfOtherUser && FolderAccess.IsDedicated(folder))
                 paths.Add(folder);

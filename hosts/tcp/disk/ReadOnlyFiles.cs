@@ -57,7 +57,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         try
         {
             foreach (var folder in ((string[])[dataFolder, _logFolder]).Where(Directory.Exists))
-                DataFolder.RefuseLinks(folder);
+                FolderEntries.RefuseLinks(folder);
             return list(dataFolder, _logFolder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

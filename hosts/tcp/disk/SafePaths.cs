@@ -137,7 +137,7 @@ internal static class SafePaths
         if (isSystemLink || !link.IsForeign(exactEnd))
             return end ?? next;
 
-        var why = $"{next} is a link to {target}, owned by another user. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
+        var why = $"{next} is a link to {target}, owned by another user. If you trust it, run: chown -h 0 {ShellText.Quoted(next)}";
         throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// <summary>
     /// Whether <c>quorate import --follow</c> is running, and has reached the end of ZooKeeper's logs since its last import.
     /// </summary>
-    public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && ConfigFiles.ReadText(_following) == CaughtUp;
+    public bool IsCaughtUp => FolderHolder.Of(dataDir) is not null && IsFollowing && ConfigFiles.ReadText(_following) == CaughtUp;
 
     /// <summary>
     /// Prepares the locked data directory for an import, by deleting the files left by an earlier <c>quorate import --follow</c>.

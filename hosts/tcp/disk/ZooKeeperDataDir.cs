@@ -11,7 +11,7 @@ internal sealed class ZooKeeperDataDir
     /// <exception cref="StartRefusedException">The folder is not empty. A <c>myid</c> and lost+found are allowed.</exception>
     public ZooKeeperDataDir(string path)
     {
-        DataFolder.RefuseAsOutput(DataDir = Path.GetFullPath(path));
+        FolderEntries.RefuseAsOutput(DataDir = Path.GetFullPath(path));
         _snapshots = Path.Combine(DataDir, "version-2");
         if (File.Exists(DataDir))
             throw new StartRefusedException($"{DataDir} is a file. Choose a new directory: --to DIR.");

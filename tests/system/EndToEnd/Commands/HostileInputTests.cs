@@ -101,7 +101,7 @@ public sealed class HostileInputTests : IDisposable
         await shell.WaitForExitAsync(Cancel);
         using var files = new ReadOnlyFiles(_folder.Path, _folder.Path);
         Assert.Contains("is a pipe", Assert.Throws<StartRefusedException>(() => files.Found).Message, StringComparison.Ordinal);
-        Assert.Null(DataFolder.HolderOf(_folder.Path));
+        Assert.Null(FolderHolder.Of(_folder.Path));
     }
 
     [Fact(Timeout = 300_000)]

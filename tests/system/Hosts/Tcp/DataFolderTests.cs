@@ -44,12 +44,12 @@ public class DataFolderTests
         using (new DataFolder(folder["a"], folder["log"]))
         {
             Array.ForEach(Directory.GetFiles(folder.Path, "*", SearchOption.AllDirectories), File.Delete);
-            Assert.NotNull(DataFolder.HolderOf(folder["a"]));
+            Assert.NotNull(FolderHolder.Of(folder["a"]));
             foreach (var (data, log) in ((string, string)[])[("a", "a"), ("b", "log")])
                 Assert.Matches(
                     "is in use", Assert.Throws<StartRefusedException>(() => new DataFolder(folder[data], folder[log])).Message);
         }
-        Assert.Null(DataFolder.HolderOf(folder["a"]));
+        Assert.Null(FolderHolder.Of(folder["a"]));
     }
 
     /// <summary>
@@ -96,7 +96,7 @@ public class DataFolderTests
         Directory.CreateDirectory(folder[$"{where}/version-2"]);
         File.WriteAllText(folder[$"{where}/version-2/log.1"], "");
         var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["data"], folder["log"]));
-        var command = $"quorate import {DataFolder.Quoted(folder["data"])} --dataLogDir {DataFolder.Quoted(folder["log"])}";
+        var command = $"quorate import {ShellText.Quoted(folder["data"])} --dataLogDir {ShellText.Quoted(folder["log"])}";
         Assert.EndsWith(command, refusal.Message, StringComparison.Ordinal);
     }
 
@@ -111,7 +111,7 @@ public class DataFolderTests
 
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(folder[dataDir], cancel));
 
-        var command = $"quorate import {DataFolder.Quoted(folder[ofZooKeeper])} --to {DataFolder.Quoted(folder[dataDir])}";
+        var command = $"quorate import {ShellText.Quoted(folder[ofZooKeeper])} --to {ShellText.Quoted(folder[dataDir])}";
         Assert.Contains(command, refusal.Message, StringComparison.Ordinal);
         Assert.Contains("deliberately start with an empty tree, rename version-2", refusal.Message, StringComparison.Ordinal);
         Directory.Move(folder[$"{ofZooKeeper}/version-2"], folder[$"{ofZooKeeper}/former"]);
@@ -126,8 +126,8 @@ public class DataFolderTests
         folder.Write("volume/version-2/log.1", "");
         DataFolder.Fresh(folder["volume/quorate"], "import", source: folder["volume"]).Dispose();
         folder.Write("volume/quorate/superblock", "");
-        DataFolder.RefuseDataNearby(folder["volume/quorate"], folder["volume/quorate"], isMember: false);
-        DataFolder.RefuseDataNearby(folder["sibling"], folder["sibling"], isMember: false);
+        EmptyStart.RefuseDataNearby(folder["volume/quorate"], folder["volume/quorate"], isMember: false);
+        EmptyStart.RefuseDataNearby(folder["sibling"], folder["sibling"], isMember: false);
     }
 
     [Fact]

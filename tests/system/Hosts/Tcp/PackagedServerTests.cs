@@ -157,7 +157,7 @@ public sealed class PackagedServerTests : IDisposable
         var read = new ZooConfig().AddEnvironment(Variables([$"{Package.ImageDataDirVariable}={_folder["quorate"]}"])).Build();
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(
             () => RunningServer.Start(read.DataDir, Cancel, options => options with { ImageDataDir = read.ImageDataDir }));
-        Assert.Contains($"quorate import {DataFolder.Quoted(_folder["zookeeper"])}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"quorate import {ShellText.Quoted(_folder["zookeeper"])}", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -168,7 +168,7 @@ public sealed class PackagedServerTests : IDisposable
         Directory.CreateDirectory(_folder[former]);
         _folder.Write($"{former}/superblock", "");
         var refusal = Record.Exception(
-            () => DataFolder.RefuseDataNearby(_folder[dataDir], _folder[dataDir], isMember: false, imageDataDir: _folder["quorate"]));
+            () => EmptyStart.RefuseDataNearby(_folder[dataDir], _folder[dataDir], isMember: false, imageDataDir: _folder["quorate"]));
         Assert.Equal(isRefused, refusal is StartRefusedException);
     }
 
