@@ -52,8 +52,8 @@ internal static class Status
     {
         if (word is HostRules.ConfigFile or HostRules.Certificates)
             return word;
-        var key = ZooConfig.KeyOf(word);
-        var isKnown = ConfigKeys.Find(key) is not null || ZooConfig.KeyLike(key) == key || IgnoredKeys.Reason(key) is not null;
+        var key = KeyNames.KeyOf(word);
+        var isKnown = ConfigKeys.Find(key) is not null || KeyNames.KeyLike(key) == key || IgnoredKeys.Reason(key) is not null;
         if (!isKnown)
             throw new ArgumentException($"--changing {word}: unknown key. Specify a configuration key, zoo.cfg or certificates.");
         return key;

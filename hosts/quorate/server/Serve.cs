@@ -152,7 +152,7 @@ internal static class Serve
         file ??= Package.FindConfigFile(variables);
         if (file is not null)
             config.AddFile(file);
-        foreach (var name in ignoresJvm ? JvmOptions.Variables.Concat(ZooConfig.ImageVariables(variables)) : [])
+        foreach (var name in ignoresJvm ? JvmOptions.Variables.Concat(ImageVariables.In(variables)) : [])
             variables.Remove(name);
         config.AddSection(section).AddEnvironment(variables);
         foreach (var (key, value, option) in given)

@@ -15,6 +15,14 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
 
     public bool IsOnCommandLine { get; init; }
 
+    public bool IsServerLine =>
+        Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) && Key is not ("server.principal" or "server.realm");
+
+    public bool IsAdminKey => Key.StartsWith("admin", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Redacts the key of a line that has no value. Such a "key" may be a password that ended up on its own line.</summary>
+    public ConfigValue Nameless() => Value.Trim('=') is "" ? this with { Key = "…" } : this;
+
     /// <summary>Reads a date, with or without a time. Without an offset it is in UTC.</summary>
     public WallTime Time() => DateTimeOffset.TryParseExact(
         Value, ["yyyy-MM-dd", "yyyy-MM-ddTHH:mmK", "yyyy-MM-ddTHH:mm:ssK"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
@@ -97,7 +105,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     /// <summary>
     /// The value as shown in messages. It is redacted if the key holds a secret, or looks like a misspelling of such a key.
     /// </summary>
-    public string Shown => SecretKey().IsMatch($"{Key} {ZooConfig.KeyLike(Key, allowsTypo: true)}") && !(NamesSecretFile && IsPath)
+    public string Shown => SecretKey().IsMatch($"{Key} {KeyNames.KeyLike(Key, allowsTypo: true)}") && !(NamesSecretFile && IsPath)
         && Value is not "" ? "…" : Secrets().Replace(Value, "…");
 
     /// <summary>

@@ -74,7 +74,7 @@ internal static class ProtectiveKeys
     {
         if (key is "DigestAuthenticationProvider.enabled" or "admin.enableServer" or "datadir.autocreate")
             return Is(value, "false");
-        if (key.StartsWith(ZooConfig.ProviderKey, StringComparison.Ordinal))
+        if (key.StartsWith(KeyNames.Provider, StringComparison.Ordinal))
             return !value.Value.StartsWith(ZooConfig.OwnProviders, StringComparison.Ordinal);
         if (Is(value, "false"))
             return false;

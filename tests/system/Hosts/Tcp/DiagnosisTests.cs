@@ -47,11 +47,11 @@ public sealed class DiagnosisTests : IDisposable
     [Theory]
     [InlineData("superUser.2", "superUser"), InlineData("zookeeper.superUser.2", "superUser"), InlineData("zookeeper.skipACL", "skipACL")]
     [InlineData("QUORATE_CLOSED", "quorate.closed"), InlineData("QUORATE_SERVER_2", "server.2"), InlineData("unknown", "unknown")]
-    public void Configuration_key_aliases_map_to_the_canonical_name(string name, string key) => Assert.Equal(key, ZooConfig.KeyOf(name));
+    public void Configuration_key_aliases_map_to_the_canonical_name(string name, string key) => Assert.Equal(key, KeyNames.KeyOf(name));
 
     [Fact]
     public void Each_canonical_key_name_maps_to_itself() =>
-        Assert.All(ConfigKeys.Honoured, static key => Assert.Equal(key.Name, ZooConfig.KeyOf(key.Name)));
+        Assert.All(ConfigKeys.Honoured, static key => Assert.Equal(key.Name, KeyNames.KeyOf(key.Name)));
 
     [Theory]
     [InlineData(false), InlineData(true)]
