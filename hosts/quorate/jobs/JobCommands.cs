@@ -13,8 +13,8 @@ internal static class JobCommands
 
         The program runs as it would under flock(1), except that signals are forwarded and its descendants are terminated when
         it exits. If this machine loses contact with the servers, the whole process tree receives SIGTERM and then SIGKILL
-        before another machine can start the program. The program runs again on its next turn, unless you use --once. The
-        process tree is terminated even if quorate itself is suspended or killed.
+        before another machine can start the program. The process tree is terminated even if quorate itself is suspended or
+        killed.
 
         {JobOptions.ExitCodes}
         124 (no message): --timeout elapsed before the program's turn.
@@ -23,7 +23,7 @@ internal static class JobCommands
     private delegate ValueTask<Lease?> Acquire(QuorateSession client, string path, TimeSpan timeout, CancellationToken cancel);
 
     public static Command Lock() => Command(
-        "lock", "Runs a program while holding a lock, in request order.",
+        "lock", "Runs a program once while holding a lock, in request order. Exits with code 125 if the lock is lost.", canRestart: false,
         static _ => async (client, path, timeout, cancel) => await client.Lock(path).TryAcquireAsync(timeout, cancel));
 
     public static Command Elect()
@@ -34,32 +34,39 @@ internal static class JobCommands
             if (result.Tokens is [{ Value: var text }] && !(Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri.Host.Length > 0))
                 result.AddError($"--url {text} is not a URL with a host, such as http://10.0.0.7:8080.");
         });
-        var command = Command("elect", "Runs a program on the elected leader only.", parsed => async (client, path, timeout, cancel) =>
-            await client.Election(path, Contender(parsed.GetValue(url))).TryAcquireLeaseAsync(timeout, cancel));
+        var command = Command(
+            "elect", "Runs a program on the elected leader only. If leadership is lost, it runs again on its next turn.",
+            canRestart: true, parsed => async (client, path, timeout, cancel) =>
+                await client.Election(path, Contender(parsed.GetValue(url))).TryAcquireLeaseAsync(timeout, cancel));
         command.Add(url);
         return command;
     }
 
     private static LeaseOptions? Contender(string? url) => url is null ? null : new() { Data = Encoding.UTF8.GetBytes(url) };
 
-    private static Command Command(string name, string description, Func<ParseResult, Acquire> acquire)
+    private static Command Command(string name, string description, bool canRestart, Func<ParseResult, Acquire> acquire)
     {
         var path = new Argument<string>("PATH") { Description = "The parent znode under which contenders queue." };
         var timeout = JobOptions.Seconds("--timeout", "Give up after waiting this long for a turn; 0 means do not wait.");
         var hold = JobOptions.Seconds(
             "--hold", "Hold the lock or leadership for at least this long, so that a machine whose cron fires late does not rerun a short "
                 + "job. Use at most half the interval between runs, or the next run may be skipped.");
-        var once = new Option<bool>("--once") { Description = "Exit with code 125 if the program is stopped after losing its turn." };
+        var once = new Option<bool>("--once")
+        {
+            Description = "Exit with code 125 if the program is stopped after losing its turn.",
+            Hidden = !canRestart,
+        };
         var command = new Command(name, description + About) { path, timeout, hold, once };
         _ = new JobOptions(command, (options, parsed, signals) =>
             new Holder(options, parsed, signals, parsed.GetRequiredValue(path), acquire(parsed)).Run(
-                parsed.GetValue(timeout) ?? Timeout.InfiniteTimeSpan, parsed.GetValue(hold) ?? TimeSpan.Zero, parsed.GetValue(once)));
+                parsed.GetValue(timeout) ?? Timeout.InfiniteTimeSpan, parsed.GetValue(hold) ?? TimeSpan.Zero,
+                restarts: canRestart && !parsed.GetValue(once)));
         return command;
     }
 
     /// <summary>
-    /// Acquires the lock or leadership, and runs the program while holding it. If it is lost, the program is stopped and the cycle repeats,
-    /// until the program exits on its own.
+    /// Acquires the lock or leadership, and runs the program while holding it. If it is lost, the program is stopped. A holder that restarts
+    /// repeats this until the program exits on its own.
     /// </summary>
     private sealed class Holder(JobOptions options, ParseResult parsed, SignalRelay signals, string path, Acquire acquire)
     {
@@ -71,7 +78,7 @@ internal static class JobCommands
         // Print the "waiting for" message only once, and only on a terminal, because cron emails any output.
         private bool _reportsWait = !Console.IsErrorRedirected;
 
-        public async Task<int> Run(TimeSpan timeout, TimeSpan hold, bool isOnce)
+        public async Task<int> Run(TimeSpan timeout, TimeSpan hold, bool restarts)
         {
             var waited = Stopwatch.StartNew();
             var cancel = signals.Interrupted;
@@ -97,7 +104,7 @@ internal static class JobCommands
                             await Task.Delay(Remaining(hold, held), cancel);
                         return code;
                     }
-                    if (isOnce || cancel.IsCancellationRequested)
+                    if (!restarts || cancel.IsCancellationRequested)
                         return JobOptions.Fail(
                             $"lost {path}: the program was stopped and will not be restarted. Check for unfinished work.");
                     JobOptions.Print($"lost {path}: the program was stopped and is waiting for its next turn.");

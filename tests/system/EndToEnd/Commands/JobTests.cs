@@ -86,16 +86,18 @@ public sealed class JobTests : IAsyncLifetime
         Assert.Equal(125, (await Run(cancel, "lock", "/job", "--timeout", "0", "--wait", "1", "--", "true")).Code);
     }
 
-    [Fact(Timeout = 300_000)]
-    public async Task With_the_once_option_losing_the_lock_kills_all_process_groups_and_does_not_restart_the_program()
+    [Theory(Timeout = 300_000)]
+    [InlineData("lock")]
+    [InlineData("elect")]
+    public async Task With_the_once_option_a_lost_turn_kills_all_process_groups_and_does_not_restart_the_program(string command)
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);
         using var first = new CommandProcess(
-            "lock", "/job", "--once", "--session-timeout", "4", "--server", $"127.0.0.1:{network.Port}",
+            command, "/job", "--once", "--session-timeout", "4", "--server", $"127.0.0.1:{network.Port}",
             "--", "timeout", "600", "setsid", "--wait", "sh", "-c", $"trap '' TERM; {Program}", _ledger);
         var token = await Writes(cancel);
-        using var second = Start("lock");
+        using var second = Start(command);
         network.Cut();
         await NextWrites(token, cancel);
         Assert.Equal(125, await first.Exit(cancel));
@@ -103,11 +105,25 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_lost_lock_is_reported_even_after_the_program_has_survived_SIGTERM()
+    public async Task Lock_does_not_repeat_a_program_that_an_outage_has_interrupted()
     {
         var cancel = TestContext.Current.CancellationToken;
         using var network = new CuttableConnection(_server.Port);
-        using var first = Start("lock", $"127.0.0.1:{network.Port}", $"trap 'trap exit TERM; echo survived' TERM; {Program}");
+        using var first = Start("lock", $"127.0.0.1:{network.Port}", $"[ -s \"$0\" ] && exit 0; {Sleeper}");
+        var program = await Writes(cancel);
+        network.Cut();
+        await Ends(program, cancel);
+        network.Heal();
+        Assert.Equal(125, await first.Exit(cancel));
+        Assert.Contains("will not be restarted", first.Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Lost_leadership_is_reported_even_after_the_program_has_survived_SIGTERM()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = Start("elect", $"127.0.0.1:{network.Port}", $"trap 'trap exit TERM; echo survived' TERM; {Program}");
         await Writes(cancel);
         first.Signal(Signals.Terminate);
         while (!first.Output.Contains("survived", StringComparison.Ordinal))
@@ -131,11 +147,16 @@ public sealed class JobTests : IAsyncLifetime
         if (signal != Signals.Stop)
             return;
         first.Signal(Signals.Continue);
+        if (command == "lock")
+        {
+            Assert.Equal(125, await first.Exit(cancel));
+            return;
+        }
         while (!first.Output.Contains("waiting for its next turn", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
         token = Tokens()[^1];
         second.Signal(Signals.Terminate);
-        await NextWrites(token, cancel);   // the first job regains the lock and restarts its program
+        await NextWrites(token, cancel);   // the first job is elected again and restarts its program
     }
 
     [Fact(Timeout = 300_000)]

@@ -292,7 +292,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         $LOCK no-such-program 2>&7; echo $?
         $LOCK sh -c 'echo $QUORATE_LEASE >up; exec sleep 600' 2>&7 & read lease <up
         $QUORATE delete $lease >/dev/null; wait $!; echo $?
-        """, options: "--once"));
+        """));
 
     [Fact]
     public async Task A_rejected_TLS_file_makes_lock_exit_with_125()
