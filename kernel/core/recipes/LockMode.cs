@@ -63,14 +63,17 @@ internal sealed class LockMode
     internal ReadOnlySpan<byte> Marker => _marker;
 
     /// <summary>
-    /// Parses the sequence number from a contender's znode name, in any lock mode. Returns false if it is not a contender's name.
+    /// Parses the sequence number from a contender's znode name, in any lock mode. Returns false for any other name, including that of a
+    /// <see cref="LockTwin"/>.
     /// </summary>
     internal static bool TryParseNumber(ReadOnlySpan<byte> name, out int number)
     {
+        number = 0;
+        if (LockTwin.IsTwin(name))
+            return false;
         foreach (var marker in Markers)
             if (TryParseNumber(name, marker, out number))
                 return true;
-        number = 0;
         return false;
     }
 

@@ -43,7 +43,7 @@ internal static class LockHolders
         {
             var name = NameIn(queue, change.Path);
             var contends = isRecipe ? LockMode.TryParseNumber(name, out _)
-                : change.Owner != SessionId.None && (change.Path == queue || IsSequential(name));
+                : change.Owner != SessionId.None && (change.Path == queue || (IsSequential(name) && !LockTwin.IsTwin(name)));
             if (change.Kind == HistoryEventKind.DataSet || !contends)
                 continue;
             if (change.Kind != HistoryEventKind.Deleted)

@@ -24,6 +24,19 @@ public sealed class LockHoldersTests
     }
 
     [Fact]
+    public void A_twin_is_not_a_holder_even_if_it_outlives_its_first_znode()
+    {
+        const string Twin = "twin_0123456789ab__lock__0000000001";
+        var holders = LockHolders.Of("/q",
+        [
+            Event(HistoryEventKind.Created, 1, "a-lock-0000000000"), Event(HistoryEventKind.Created, 1, Twin),
+            Event(HistoryEventKind.Created, 2, "b__lock__0000000002"), Event(HistoryEventKind.Deleted, 3, "a-lock-0000000000"),
+        ]);
+        Assert.Equal(["/q/a-lock-0000000000", "/q/b__lock__0000000002"], holders.Select(static holder => holder.Znode));
+        Assert.Empty(LockHolders.Of("/q", [Event(HistoryEventKind.Created, 1, Twin)]));
+    }
+
+    [Fact]
     public void The_creator_of_a_single_ephemeral_znode_is_reported_as_the_leader()
     {
         var holders = LockHolders.Of("/q/controller",
