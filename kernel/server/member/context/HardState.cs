@@ -23,6 +23,8 @@ internal enum HardStateChange : byte
     ReceivedSnapshot,
     /// <summary>A newer format version.</summary>
     Format,
+    /// <summary>A change of the <see cref="DiskMarks"/>.</summary>
+    Marks,
     /// <summary>No change. The superblock is rewritten only to test that the disk works.</summary>
     Probe,
     /// <summary>The flag that marks the disk as rolled back to an older copy.</summary>
@@ -81,6 +83,20 @@ internal sealed class HardState
         if (_unwritten is not null)
             _unwritten = _unwritten with { Ensemble = ensemble };
         Write(HardStateChange.FinalId, State with { Ensemble = ensemble }, effects);
+    }
+
+    /// <summary>Returns whether the given mark is set. It may not be durable yet.</summary>
+    public bool Has(DiskMarks mark) => (State.Marks & mark) != 0;
+
+    /// <summary>Sets or clears a mark. Writes nothing if that changes nothing.</summary>
+    public void SetMark(DiskMarks mark, bool isSet, Effects effects)
+    {
+        var marks = isSet ? State.Marks | mark : State.Marks & ~mark;
+        if (marks == State.Marks)
+            return;
+        if (_unwritten is not null)
+            _unwritten = _unwritten with { Marks = marks };
+        Write(HardStateChange.Marks, State with { Marks = marks }, effects);
     }
 
     /// <summary>
