@@ -24,12 +24,16 @@ internal sealed partial class SnapshotInstaller(
     ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder,
     Proposer proposer)
 {
+    /// <summary>How many discarded transfers may wait for a stalled disk. Each holds the buffers of its outstanding writes.</summary>
+    private const int DiscardedMax = 4;
+
     private readonly Raft _raft = context.Raft;
+    // Receivers of discarded transfers. Each deletes its partial file once its last write has completed.
+    private readonly List<SnapshotReceiver> _discarded = [];
     private SnapshotReceiver? _receiver;
     private LoadingMachine? _loading;
     private SnapshotLoader? _loader;
-    // The snapshot's sender, and its file number there. Reset to default once the sender is told that the snapshot was rejected.
-    private (ServerId From, ulong Number) _source;
+    private (ServerId From, ulong Number) _source;   // the snapshot's sender, and its file number there
     private Instant _sourceHeardAt;
 
     /// <summary>
@@ -56,7 +60,7 @@ internal sealed partial class SnapshotInstaller(
         var portion = SnapshotPortion.Read(message.Body);
         if (portion.Position.Term > message.Term)
             return;   // invalid: a snapshot's last term cannot be higher than its sender's term
-        if (IsInstalling || IsReceivingFromAnother(from))
+        if (IsInstalling || IsReceivingFromAnother(from) || _discarded.Count >= DiscardedMax)
             return;   // busy with another snapshot; the sender will retry
         if (portion.IsProbe && IsResponseWaitingForDisk)
             return;   // an answer would make the sender resend portions that have arrived
@@ -66,8 +70,8 @@ internal sealed partial class SnapshotInstaller(
             return;
         }
         var isUnderWay = _receiver is not null && _source == (from, portion.Snapshot) && _receiver.Pointer.Position == portion.Position;
-        if (!isUnderWay && !TryBegin(from, portion, effects))
-            return;
+        if (!isUnderWay)
+            Begin(from, portion, effects);
         _sourceHeardAt = context.Now.Instant;
         if (_raft.TryConsume(Failpoint.TwoSnapshots))
             checkpointer.Request();
@@ -76,8 +80,7 @@ internal sealed partial class SnapshotInstaller(
         {
             context.Trace.Log(LogSeverity.Warning, 0, $"Rejected a snapshot from member {from}: {_receiver.Failure}");
             Respond(from, portion.Snapshot, 0, PortionResponse.Abandoned, effects);
-            _source = default;
-            EndIfRejectedAndDeleted();
+            Discard(effects);
             return;
         }
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
@@ -106,20 +109,24 @@ internal sealed partial class SnapshotInstaller(
         from != _raft.Leader && _receiver is not null && from != _source.From
         && context.Now.Instant - _sourceHeardAt < SnapshotPortion.RepairElectionTimeouts * _raft.ElectionTimeout;
 
-    private bool TryBegin(ServerId from, in SnapshotPortion portion, Effects effects)
+    private void Begin(ServerId from, in SnapshotPortion portion, Effects effects)
     {
-        if (_receiver is { Idle: false } busy)
-        {
-            if (busy.Progress is SnapshotProgress.Writing or SnapshotProgress.Flushing)
-                busy.Abandon("a newer snapshot has started", effects);
-            return false;   // the file of the former snapshot must be deleted first
-        }
+        Discard(effects);
         context.Trace.Log(LogSeverity.Information, 0, $"Receiving a snapshot from member {from}, up to entry {portion.Position.Index}.");
         _receiver = new(context.Limits.SnapshotBytesInFlight, Limits.PeerFrameBytesMax, context.Tickets);
         _loading = new(context.Random.Next());
         _source = (from, portion.Snapshot);
         _receiver.Begin(new(context.SnapshotFiles.Begin(), portion.Position), portion.Snapshot, _loading);
-        return true;
+    }
+
+    /// <summary>Ends the current transfer, if there is one. Its file is deleted in the background, so the next need not wait.</summary>
+    private void Discard(Effects effects)
+    {
+        if (_receiver is { Progress: SnapshotProgress.Writing or SnapshotProgress.Flushing })
+            _receiver.Abandon("it is not needed any more", effects);
+        if (_receiver is { Idle: false })
+            _discarded.Add(_receiver);
+        EndTransfer();
     }
 
     /// <summary>
@@ -128,18 +135,16 @@ internal sealed partial class SnapshotInstaller(
     /// </summary>
     public void DropIfOvertaken(Effects effects)
     {
-        if (_receiver is null || _receiver.Pointer.Position.Index > _raft.Committed)
+        if (_receiver is not { Progress: SnapshotProgress.Writing or SnapshotProgress.Abandoned })
             return;
-        if (_receiver.Progress == SnapshotProgress.Writing)
-            _receiver.Abandon("the log has caught up with it", effects);
-        if (_receiver is { Progress: SnapshotProgress.Abandoned, Idle: true })
-            EndTransfer();
+        if (_receiver.Pointer.Position.Index <= _raft.Committed)
+            Discard(effects);
     }
 
     /// <summary>Handles a completed disk request for the incoming snapshot, and starts the installation once the file is durable.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
-        if (_receiver is null)
+        if (CompletedForDiscarded(ticket, outcome, effects) || _receiver is null)
             return;
         var wasFull = _receiver.IsFull;
         _receiver.Completed(ticket, outcome, effects);
@@ -147,17 +152,19 @@ internal sealed partial class SnapshotInstaller(
             BeginInstall(effects);
         else if (wasFull && !_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Respond(_source.From, _source.Number, _receiver.Wanted, PortionResponse.Continue, effects);
-        EndIfRejectedAndDeleted();
     }
 
-    /// <summary>
-    /// Releases the receiver of a rejected snapshot once its disk requests have finished. It must live until then, because it deletes the
-    /// partial file after its last write completes.
-    /// </summary>
-    private void EndIfRejectedAndDeleted()
+    private bool CompletedForDiscarded(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
-        if (_source == default && _receiver is { Idle: true })
-            EndTransfer();
+        foreach (var receiver in _discarded)
+        {
+            if (!receiver.Completed(ticket, outcome, effects))
+                continue;
+            if (receiver.Idle)
+                _discarded.Remove(receiver);
+            return true;
+        }
+        return false;
     }
 
     /// <summary>

@@ -196,6 +196,16 @@ internal sealed partial class Journal
             Flushed = position;
     }
 
+    /// <summary>Appends no more to the segment that holds the given flushed entry. Returns the last entry of that segment.</summary>
+    public LogIndex CloseSegmentOf(LogIndex index)
+    {
+        Invariant.Holds(TryFind(index, out _, out var ceiling));
+        if (ceiling != LogIndex.Max)
+            return ceiling.Previous;
+        _segmentIsOpen = false;
+        return _written.Index;
+    }
+
     /// <summary>
     /// Restarts the log at the position of a snapshot installed from the leader. The snapshot supersedes all existing segments, so they are
     /// deleted.

@@ -39,11 +39,13 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
     private ulong _segment;          // segment of the next record; 0 if there is none
     private long _offset;
     private LogPosition _at;         // the log position of the entry that precedes the next record
-    private LogIndex _from;          // the first requested entry
     private LogIndex _through;       // the last entry that may be delivered
     private int _asked;
 
     public bool IsReading => _ticket != default;
+
+    /// <summary>The first entry that the last read requested.</summary>
+    public LogIndex From { get; private set; }
 
     /// <summary>
     /// The log position of the entry that precedes the next one to be returned. Valid once a read has completed with
@@ -63,7 +65,7 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         Invariant.Holds(!IsReading);
         if (!journal.TryFind(from, out var segment, out _))
             return false;
-        _from = from;
+        From = from;
         if (segment.Number != _segment || _at.Index.Next != from)
             (_segment, _offset, _at) = (segment.Number, SegmentHeader.RecordsAt, segment.Before);
         Ask(segment, PortionBytes, effects);
@@ -83,14 +85,14 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         _ticket = default;
         // The segment may have been deleted or superseded during the read. Checking the first requested entry is enough, because the
         // records skipped on the way to it are in the same segment.
-        if (!journal.TryFind(_from, out var segment, out var ceiling) || segment.Number != _segment)
+        if (!journal.TryFind(From, out var segment, out var ceiling) || segment.Number != _segment)
             return Lose(JournalReadResult.Gone);
         if (outcome != DiskOutcome.Done)
             return Unusable("could not be read. Check the file permissions, the device and the system log");
         _through = journal.FlushedIndex < ceiling ? journal.FlushedIndex : ceiling.Previous;
         var read = bytes.Length;
         var look = CheckRecord(bytes, out var entry);
-        while (look == RecordCheck.Whole && entry.Index < _from)
+        while (look == RecordCheck.Whole && entry.Index < From)
         {
             bytes = bytes[Pass(entry, bytes.Length)..];
             look = CheckRecord(bytes, out entry);
@@ -122,7 +124,7 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
             return RecordCheck.Corrupt;
         if (bytes.Length < JournalRecord.HeaderBytes + entry.BodyLength)
             return RecordCheck.Short;
-        return entry.Index < _from || JournalRecord.IsWhole(bytes, entry) ? RecordCheck.Whole : RecordCheck.Corrupt;
+        return entry.Index < From || JournalRecord.IsWhole(bytes, entry) ? RecordCheck.Whole : RecordCheck.Corrupt;
     }
 
     /// <summary>

@@ -235,6 +235,44 @@ public class SnapshotInstallTests
     }
 
     [Fact]
+    public void A_follower_accepts_a_new_leaders_snapshot_while_it_deletes_a_partial_one()
+    {
+        var world = WithFollowerBehind(stateBytes: 2_000_000);
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [2]);
+        world.Run(2 * world.Settings.HeartbeatInterval);
+        Assert.True(world[2].Server.Leads);
+
+        world[3].IsDiskSlow = false;
+        world.Run(3 * world.Settings.HeartbeatInterval);
+
+        Assert.Equal(world[2].Server.Machine.Digest, world[3].Server.Machine.Digest);
+        Assert.Single(world[3].Disk.Files, static file => file.Kind == DiskFileKind.Snapshot);
+    }
+
+    [Fact]
+    public void Entries_after_a_corrupt_record_in_the_leaders_open_segment_need_only_one_snapshot()
+    {
+        var notes = new List<string>();
+        var world = new ServerWorld(3, 0, new(), new() { LogRingEntries = 16 }, (_, text) => notes.Add(text), static _ => { });
+        world.Elect(1);
+        world.Connect("writer", 1);
+        var segment = world[1].Disk.Files.Single(static file => file.Kind == DiskFileKind.Journal).Number;
+        var bytes = world[1].Disk[DiskFileKind.Journal, segment];
+        bytes[SegmentHeader.RecordsAt] ^= 1;
+        world[1].Disk[DiskFileKind.Journal, segment] = bytes;
+
+        for (var absences = 0; absences < 3; absences++)
+        {
+            world.Cut(1, 3);
+            Write(world, 50);
+            world.Heal();
+            ExpectCatchUp(world);
+        }
+
+        Assert.Single(notes, static note => note.Contains("Installed a snapshot", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void The_leader_abandons_a_snapshot_transfer_if_the_follower_asks_for_an_offset_beyond_the_file()
     {
         var world = WithFollowerBehind(stateBytes: 2_000_000);
