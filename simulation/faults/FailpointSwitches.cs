@@ -35,7 +35,12 @@ internal sealed class FailpointSwitches(MemberComputer member)
     public void Await(Failpoint point, Action then) => _awaited.Add((point, then));
 
     /// <summary>Copies the set of enabled failpoints into the server's Raft instance. Called before each batch.</summary>
-    public void Apply(Raft raft) => (raft.Failpoints ??= new()).Enabled = _enabled;
+    public void Apply(Raft raft)
+    {
+        raft.Failpoints ??= new();
+        raft.Failpoints.Enabled = _enabled;
+        raft.Failpoints.HasRealCounter = member.World.HasRealCounter(raft.Term);
+    }
 
     /// <summary>Counts the failpoints that have fired since the last call, and begins the faults that wait for them.</summary>
     public void Collect(Raft raft)

@@ -89,6 +89,9 @@ internal sealed class Failpoints
     /// <summary>A bit mask of the failpoints that have fired since the simulator last cleared it.</summary>
     public uint Fired { get; set; }
 
+    /// <summary>Whether the term that this server leads ignores a lowered <c>Limits.ZxidCounter</c>.</summary>
+    public bool HasRealCounter { get; set; }
+
     /// <summary>
     /// Returns whether the given failpoint is enabled. If so, records that it fired, and disables it if it is a one-shot failpoint.
     /// </summary>

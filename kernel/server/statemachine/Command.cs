@@ -39,7 +39,7 @@ internal enum CommandKind : byte
     /// <summary>
     /// Sets a membership on the leader's own initiative, such as the initial one or the one that ends joint consensus. It takes effect when
     /// appended, and the state machine stores it for snapshots. After a takeover from ZooKeeper, the body of the first such entry is the
-    /// digest of the imported state. Takes no zxid unless its operation is Reconfig, as for autopilot changes.
+    /// digest of the imported state. Takes a zxid only if its operation is Reconfig: when clients can see the change.
     /// </summary>
     Membership = 11,
     /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design/takeover.md).</summary>

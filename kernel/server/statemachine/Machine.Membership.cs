@@ -23,6 +23,16 @@ internal sealed partial class Machine
     private Digest _membershipDigest;
 
     /// <summary>
+    /// The first line of a configuration that took a zxid although no reconfig made it. It is part of the znode, because members that do
+    /// not know it must keep it too. Clients read the znode as Java properties, where it is a comment.
+    /// </summary>
+    public static ReadOnlySpan<byte> NotReconfigured => "#source=zoo.cfg\n"u8;
+
+    /// <summary>Whether a reconfig, by a client or by the autopilot, wrote the current /zookeeper/config.</summary>
+    public bool IsReconfigured =>
+        ConfigVersion.Counter != 0 && !Tree.DataOf(Tree.Find(SystemNodes.Config), out _).StartsWith(NotReconfigured);
+
+    /// <summary>
     /// Whether a log entry has stored a membership, either in this cluster or in the cluster that the state was copied from.
     /// </summary>
     public bool HasMembership => _membership.Length > 0;
@@ -44,8 +54,8 @@ internal sealed partial class Machine
         command is { Kind: CommandKind.Membership, Body.Length: Digest.Bytes } && Digest.Read(command.Body) != ContentDigest;
 
     /// <summary>
-    /// The version shown in /zookeeper/config: the zxid of the last reconfig. The initial configuration uses the zxid with counter 0 in the
-    /// term that published it.
+    /// The version shown in /zookeeper/config: the zxid of its last change. A configuration that is published while there are no
+    /// sessions, such as the initial one, uses the zxid with counter 0 in that term.
     /// </summary>
     public Zxid ConfigVersion { get; private set; }
 
@@ -73,10 +83,10 @@ internal sealed partial class Machine
     private Outcome SetMembership(WallTime time, in Command command, Changes changes)
     {
         var decided = ReconfigDecision.Read(command.ReconfigDecision);
-        if (command.Op == OpCode.Reconfig)   // a membership change proposed by the autopilot, not by a client
+        if (command.Op == OpCode.Reconfig)   // proposed by the leader, not by a client
             Publish(decided.Text, WritesAreStopped ? Zxid : TakeZxid(), time, changes);
         else if (decided.Publishes)
-            // Publishing the initial configuration consumes no zxid, so its version is the current epoch with counter 0.
+            // No client can notice this change, so it consumes no zxid, as the initial configuration does in ZooKeeper.
             Publish(decided.Text, new(Zxid.Epoch, 0), time, changes);
         KeepMembership(ConfigVersion, decided.Ensemble, decided.Membership);
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);

@@ -6,8 +6,8 @@ namespace Quorate.Simulation.Checking;
 /// (kernel/docs/design/proposals.md#counter-rollover). Timestamps never decrease, except in a single jump of more than 20 minutes
 /// (kernel/docs/design/statemachine.md#leader-time).
 /// </summary>
-/// <param name="counterLimit">The counter value at which a term ends.</param>
-internal sealed class ZxidOrder(uint counterLimit = uint.MaxValue) : Checker
+/// <param name="counterLimitOf">Returns the counter value at which a term ends; null for the real counter.</param>
+internal sealed class ZxidOrder(Func<Term, uint>? counterLimitOf = null) : Checker
 {
     private const long WaitMillisecondsMax = 20 * 60_000;
 
@@ -28,6 +28,7 @@ internal sealed class ZxidOrder(uint counterLimit = uint.MaxValue) : Checker
             if (last.Time.Milliseconds - entry.Time.Milliseconds is > 0 and <= WaitMillisecondsMax)
                 Report($"Entry {index} has the time {entry.Time.Milliseconds} ms, and the one before it {last.Time.Milliseconds} ms.");
         }
+        var counterLimit = counterLimitOf?.Invoke(zxid.Epoch) ?? uint.MaxValue;
         if (zxid.Counter >= counterLimit)
             Report($"Entry {index} has zxid {zxid}, but a term must end before its counter reaches {counterLimit}.");
         _last[member] = (index, zxid, entry.Time);

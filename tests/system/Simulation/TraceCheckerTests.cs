@@ -160,7 +160,7 @@ public class TraceCheckerTests
     [Fact]
     public void ZxidOrder_reports_a_zxid_counter_that_reaches_its_limit_within_a_term()
     {
-        var checker = new ZxidOrder(counterLimit: 16);
+        var checker = new ZxidOrder(static _ => 16);
         checker.Applied(A, Entry(1, 0x1_0000_000E, 0));
         checker.Applied(A, Entry(2, 0x1_0000_000F, 0));
         Assert.Null(checker.Finding);

@@ -58,6 +58,29 @@ public sealed class ForeignListTests
     }
 
     [Fact]
+    public void A_changed_server_line_takes_a_zxid_while_a_session_exists_and_later_lines_still_count()
+    {
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("watcher", 2);
+        foreach (var host in new[] { "moved-3", "moved-again-3" })
+        {
+            SetLines(world, "member-1", "member-2", host);
+            Stop(world, 1, 2, 3);
+            Start(world, 1, 2, 3);
+            world.Elect(1);
+
+            Assert.All(world.All, member =>
+            {
+                var machine = member.Server.Machine;
+                Assert.Contains($"server.3={host}:", Config(member), StringComparison.Ordinal);
+                Assert.Equal(new Zxid(member.Server.Term, 1), machine.Tree.StatOf(machine.Tree.Find(SystemNodes.Config)).Mzxid);
+                Assert.False(member.Server.MemberList!.IsReconfigured);
+            });
+        }
+    }
+
+    [Fact]
     public void The_member_list_is_updated_when_members_restart_with_each_others_addresses()
     {
         var world = Clone(observers: 0, isReconfigured: true);
