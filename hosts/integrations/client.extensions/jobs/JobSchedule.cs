@@ -5,16 +5,25 @@ namespace Quorate;
 /// <summary>A cron expression evaluated in a time zone. The due times that it returns carry that zone's UTC offset.</summary>
 internal sealed class JobSchedule
 {
-    private const int FieldsWithSeconds = 6;
+    private const int FieldsWithSeconds = 6, DateFields = 3;
+
+    private static readonly CronExpression[] IntervalMacros =
+        [CronExpression.Hourly, CronExpression.EveryMinute, CronExpression.EverySecond];
 
     private readonly CronExpression _cron;
     private readonly TimeZoneInfo _zone;
+
+    /// <summary>Whether the time of day has a wildcard, a range or a step. Such a schedule also runs in a repeated hour.</summary>
+    private readonly bool _isInterval;
 
     private JobSchedule(string expression, CronExpression cron, TimeZoneInfo zone)
     {
         Text = new(expression, zone.Id);
         _cron = cron;
         _zone = zone;
+        _isInterval = expression.StartsWith('@')
+            ? IntervalMacros.Contains(cron)
+            : expression.Split(' ').SkipLast(DateFields).Any(static field => field.AsSpan().ContainsAny("*?-/"));
     }
 
     public ScheduleText Text { get; }
@@ -31,7 +40,7 @@ internal sealed class JobSchedule
         var format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
         var normalized = string.Join(' ', fields);
         var schedule = new JobSchedule(normalized, ParseCron(normalized, format), zone);
-        if (schedule.FirstAfter(DateTimeOffset.UnixEpoch) is null)
+        if (schedule.FirstAtSameOffset(DateTimeOffset.UnixEpoch) is null)
             throw new FormatException("No date matches it.");
         return schedule;
     }
@@ -51,7 +60,29 @@ internal sealed class JobSchedule
         }
     }
 
-    public DateTimeOffset? FirstAfter(DateTimeOffset time) => _cron.GetNextOccurrence(time, _zone);
+    /// <summary>
+    /// Returns the first due time that is later than <paramref name="time"/>. A local time that the clocks skip is due when they change.
+    /// </summary>
+    /// <remarks>Cronos could apply the zone itself, but it relies on the answers that <see cref="ZoneClock"/> avoids.</remarks>
+    public DateTimeOffset? FirstAfter(DateTimeOffset time)
+    {
+        var after = _zone.At(time);
+        while (FirstAtSameOffset(after) is { } due)
+        {
+            if (_zone.FirstChange(after, due) is { } change)
+            {
+                var isSkipped = due.DateTime < change.DateTime;
+                if (isSkipped)
+                    return change;
+                after = change.AddSeconds(-1);
+                continue;
+            }
+            if (_isInterval || !_zone.IsRepeated(due))
+                return due;
+            after = due;
+        }
+        return null;
+    }
 
     /// <summary>
     /// Returns the due times later than <paramref name="after"/>, up to and including <paramref name="through"/>, oldest first.
@@ -73,6 +104,16 @@ internal sealed class JobSchedule
                 return latest;
         }
         return [.. Between(after, through).TakeLast(kept)];
+    }
+
+    /// <summary>Returns the first match after <paramref name="time"/> on a clock that keeps its UTC offset.</summary>
+    private DateTimeOffset? FirstAtSameOffset(DateTimeOffset time)
+    {
+        if (_cron.GetNextOccurrence(DateTime.SpecifyKind(time.DateTime, DateTimeKind.Utc)) is not { } match)
+            return null;
+        var due = new DateTimeOffset(match.Ticks, time.Offset);
+        // Every loop over due times depends on this. An exception makes the leader log the error and resign, instead of spinning.
+        return due > time ? due : throw new InvalidOperationException($"The schedule {Text} does not advance past {time:O}.");
     }
 
     private static CronExpression ParseCron(string expression, CronFormat format)
