@@ -61,7 +61,7 @@ public sealed partial class QuorateSession
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);
         if (OwnThreads.IsRealTime(_transport.Time))
-            _callbackThreads = new(OwnThreads.StartForCallbacks);
+            _callbackThreads = new(OwnThreads.StartForCallbacks, idleTime: TimeSpan.FromMilliseconds(100));
         StateChanged += Count;
         var settings = new ClientSettings
         {

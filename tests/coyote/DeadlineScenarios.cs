@@ -71,7 +71,7 @@ public class DeadlineScenarios
 
     private static async Task BlockInCallback()
     {
-        var callbacks = new CallbackThreads(new Threads().Start);
+        var callbacks = new CallbackThreads(new Threads().Start, idleTime: TimeSpan.Zero);
         var second = new TaskCompletionSource();
         var calls = 0;
         void Count() => Interlocked.Increment(ref calls);

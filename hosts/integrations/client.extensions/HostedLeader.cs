@@ -8,7 +8,8 @@ namespace Quorate;
 /// </summary>
 internal sealed partial class HostedLeader(
     string service, Func<IServiceProvider, ILeaderService> resolve, LeaderElection election, HealthProbe? probe, TimeSpan probePeriod,
-    TimeProvider time, IServiceProvider services, ILogger<LeaderElection> logger) : BackgroundService, IHealthCheck
+    TimeProvider time, IServiceProvider services, ILogger<LeaderElection> logger)
+    : EarlyStoppingService(services.GetService<IHostApplicationLifetime>()), IHealthCheck
 {
     private volatile Failure? _failure;
     private volatile Leadership? _running;
@@ -50,16 +51,7 @@ internal sealed partial class HostedLeader(
         return HealthCheckResult.Degraded($"{service} failed as the leader of {election.Path} ({count} in a row): {cause}", last.Problem);
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-    {
-        // Stop as soon as shutdown begins. The host stops services sequentially, the web server first, so one open request could use up the
-        // shutdown timeout before stoppingToken is cancelled.
-        var applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, applicationStopping);
-        await Campaign(stopping.Token).ConfigureAwait(false);
-    }
-
-    private async Task Campaign(CancellationToken stoppingToken)
+    protected override async Task RunAsync(CancellationToken stoppingToken)
     {
         await using var withdrawing = election.ConfigureAwait(false);
         if (IsJob)
@@ -106,7 +98,7 @@ internal sealed partial class HostedLeader(
 
     private async Task WaitForHostStart(CancellationToken stopping)
     {
-        if (services.GetService<IHostApplicationLifetime>() is not { } lifetime)
+        if (Lifetime is not { } lifetime)
             return;
         using var startedOrStopping = CancellationTokenSource.CreateLinkedTokenSource(lifetime.ApplicationStarted, stopping);
         await Task.Delay(Timeout.InfiniteTimeSpan, startedOrStopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -81,7 +81,8 @@ public static class QuorateClientServices
 
         var registration = new ConnectionRegistration(options.ConnectionKey);
         services.TryAddScoped<TJob>();
-        services.AddKeyedSingleton(name, (provider, _) => new JobMonitor(job, registration.Connection(provider)));
+        services.AddKeyedSingleton(name, (provider, _) =>
+            new JobMonitor(job, registration.Connection(provider), provider.GetService<IHostApplicationLifetime>()));
         services.AddHostedCheck<JobMonitor>(name, registration);
         return services.AddCandidate(
             job.Name, Lead, job.ElectionPath, options.ConnectionKey, options.Lease, options.HealthCheck, isJob: true);

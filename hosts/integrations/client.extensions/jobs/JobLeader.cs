@@ -63,10 +63,10 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         if (wait.Until != _loggedWait?.Until || wait.Lagging != _loggedWait?.Lagging)
             ReportWait(wait, clocks);
         _loggedWait = wait;
-        await pausing.ConfigureAwait(false);
+        await pausing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // an exception would be most of the cost of a shutdown
         // If this machine's clock lags behind the cluster's, give up leadership, because another instance's clock may be correct. The pause
         // above avoids a busy loop when this is the only instance and is immediately reelected.
-        if (wait.Lagging == LaggingClock.Instance)
+        if (wait.Lagging == LaggingClock.Instance && leadership.MayAct)
             await leadership.DisposeAsync().ConfigureAwait(false);
     }
 

@@ -6,7 +6,8 @@ namespace Quorate;
 /// Reports a scheduled job's health and its last-success metric. Every instance, not only the leader, polls the job's record znode for
 /// this.
 /// </summary>
-internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection) : BackgroundService, IHealthCheck
+internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection, IHostApplicationLifetime? lifetime)
+    : EarlyStoppingService(lifetime), IHealthCheck
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
@@ -29,7 +30,7 @@ internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection
             : HealthCheckResult.Degraded($"{success} {problem}", unreadable, DataOf(record)));
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    protected override async Task RunAsync(CancellationToken stoppingToken)
     {
         while (!stoppingToken.IsCancellationRequested)
         {
@@ -50,6 +51,10 @@ internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection
         catch (NoNodeException)
         {
             return new(Record: null, Problem: null);
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            return _last;
         }
         catch (Exception problem)
         {

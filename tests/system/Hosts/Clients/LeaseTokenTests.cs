@@ -15,6 +15,25 @@ public sealed class LeaseTokenTests
         new() { ConnectionString = ensemble.ConnectionString, SessionTimeout = TimeSpan.FromSeconds(40) };
 
     [Fact]
+    public async Task Tokens_that_are_cancelled_one_after_another_share_a_thread()
+    {
+        var started = 0;
+        var threads = new CallbackThreads(Start, idleTime: TestTimeout);
+        for (var token = 0; token < 100; token++)
+        {
+            threads.Post([static () => { }]);
+            await threads.WhenIdle().WaitAsync(TestTimeout, Cancel);
+        }
+        Assert.Equal(1, started);
+
+        void Start(Action run)
+        {
+            Interlocked.Increment(ref started);
+            OwnThreads.StartForCallbacks(run);
+        }
+    }
+
+    [Fact]
     public async Task Blocking_callbacks_do_not_delay_cancellation_and_use_a_bounded_number_of_threads()
     {
         using var ensemble = MemoryEnsemble.Start();

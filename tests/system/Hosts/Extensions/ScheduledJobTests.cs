@@ -53,6 +53,31 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.DoesNotContain(_log.All, static line => line.Split(':')[0] is "Warning" or "Error");
     }
 
+    /// <summary>The host calls StopAsync on one service at a time, so no job may wait for that call.</summary>
+    [Fact]
+    public async Task All_jobs_stop_and_release_their_leadership_when_the_shutdown_begins()
+    {
+        const int Jobs = 20;
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Logging.AddProvider(new LogLinesProvider(_log));
+        builder.AddQuorateClient("quorate", options => options.ConnectionString = _ensemble.ConnectionString);
+        for (var job = 0; job < Jobs; job++)
+            builder.Services.AddScheduledJob<Job>($"{_path}/{job}", Nightly);
+        using var host = builder.Build();
+        await host.StartAsync(Cancel);
+        while (_log.All.Count(static line => line.Contains("is waiting until", StringComparison.Ordinal)) < Jobs)
+            await Task.Delay(5, Cancel);
+
+        host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        var services = host.Services.GetServices<IHostedService>().OfType<BackgroundService>().ToList();
+        Assert.Equal(2 * Jobs, services.Count);
+        await Task.WhenAll(services.Select(static service => service.ExecuteTask!)).WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+        var connection = host.Services.GetRequiredService<QuorateConnection>();
+        for (var job = 0; job < Jobs; job++)
+            Assert.Empty((await connection.GetChildrenAsync($"{_path}/{job}/leader", Cancel)).Names);
+        Assert.DoesNotContain(_log.All, static line => line.Split(':')[0] is "Warning" or "Error");
+    }
+
     [Theory]
     [InlineData(false, "Job no longer leads")]
     [InlineData(true, "Job failed and is not leading")]
