@@ -25,7 +25,8 @@ public static class QuorateConfiguration
     /// <remarks>
     /// Unless the source is optional, loading it throws <see cref="InvalidOperationException"/> if an ACL denies reading one of its znodes.
     /// In an optional source or a reload, that is logged, and the settings concerned keep their last known values. A required
-    /// source also keeps its values, with a warning, if <paramref name="path"/> is deleted. To clear the settings, delete its children.
+    /// source also keeps its values, with a warning, if <paramref name="path"/> is deleted, until it is created again and has settings.
+    /// To clear the settings, delete only its children.
     /// </remarks>
     /// <exception cref="ArgumentException">An option is missing or invalid.</exception>
     public static IConfigurationBuilder AddQuorate(

@@ -9,7 +9,11 @@ namespace Quorate;
 /// </summary>
 internal sealed class QuorateConfigurationProvider(string path, bool optional, QuorateOptions options) : ConfigurationProvider, IDisposable
 {
+    /// <summary>The entry of the saved copy that identifies the root znode. No setting has a slash in its key.</summary>
+    private const string RootKey = "/";
+
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CompletionCheck = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan OptionalTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -21,11 +25,13 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _disposing = new();
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly KnownSettings _known = new(path);
+    private readonly TimeProvider _time = options.TransportTo(ConnectionString.Parse(options.ConnectionString)).Time;
     private Task? _loop;
     private CacheFile? _file;
     private volatile TreeCache? _followed;
     private bool _hasValues;
-    private volatile bool _hasReportedMissingRoot;
+    private volatile bool _hasReportedMissingRoot, _keepsValues;
     private string[] _loggedDenials = [];
 
     /// <summary>The log for errors while the application runs.</summary>
@@ -40,7 +46,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         if (_loop is not null)
             return;
         _file = OpenFile();
-        var saved = _file?.Load(static key => key.Length > 0);
+        var saved = LoadSaved();
         _loop = Task.Run(Follow);
         if (WaitForFirst(FirstTimeout(hasSaved: saved is not null)) is not { } problem)
             return;
@@ -71,6 +77,30 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
 
     public void Dispose() => _disposing.Cancel();
 
+    private TimeSpan Now => _time.GetElapsedTime(0);
+
+    private Dictionary<string, string?>? LoadSaved()
+    {
+        if (_file?.Load(static key => key.Length > 0) is not { } saved)
+            return null;
+        var values = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (key, value) in saved)
+            values[key] = Encoding.UTF8.GetString(value);
+        values.Remove(RootKey, out var root);
+        _known.Restore(values, root);
+        return values;
+    }
+
+    private void Save(Dictionary<string, string?> values)
+    {
+        if (_file is null)
+            return;
+        var saved = values.ToDictionary(static value => value.Key, static value => Encoding.UTF8.GetBytes(value.Value ?? ""));
+        if (!optional && _known.Root is { } root)
+            saved[RootKey] = Encoding.UTF8.GetBytes(root);
+        _file.Confirmed(saved);
+    }
+
     private CacheFile? OpenFile()
     {
         if (options.CacheDirectory is not { } directory)
@@ -78,7 +108,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         var store = new CacheStore(directory, options.CacheMaxAge, options.Transport?.Time ?? TimeProvider.System);
         return new(store, options.ConnectionString, $"settings {options.ConnectionName} {path}")
         {
-            IsCurrent = () => _followed is { IsCurrent: true } cache && !LacksRequiredRoot(cache.Snapshot),
+            IsCurrent = () => _followed is { IsCurrent: true } cache && !LacksRequiredRoot(cache.Snapshot) && !_keepsValues,
             Report = Log.CacheMessage,
         };
     }
@@ -91,14 +121,14 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         return timeout < options.ConnectTimeout ? timeout : options.ConnectTimeout;
     }
 
-    private void UseSaved(Dictionary<string, byte[]> saved)
+    private void UseSaved(Dictionary<string, string?> saved)
     {
         lock (_gate)
         {
             if (_hasValues)
                 return;
             foreach (var (key, value) in saved)
-                Data[key] = Encoding.UTF8.GetString(value);
+                Data[key] = value;
         }
         Log.CacheMessage("No server responded at startup. Using the saved values until one does.");
     }
@@ -161,13 +191,31 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
             var cache = await connection.OpenTreeCacheAsync(path, cancellationToken: _disposing.Token).ConfigureAwait(false);
             await using var disposingCache = cache.ConfigureAwait(false);
             _followed = cache;
-            await foreach (var snapshot in cache.ReadSnapshotsAsync(_disposing.Token).ConfigureAwait(false))
+            var snapshots = cache.ReadSnapshotsAsync(_disposing.Token).GetAsyncEnumerator();
+            await using var disposingSnapshots = snapshots.ConfigureAwait(false);
+            for (var next = snapshots.MoveNextAsync().AsTask(); await next.ConfigureAwait(false);)
+            {
+                var snapshot = snapshots.Current;
                 Take(snapshot);
+                next = snapshots.MoveNextAsync().AsTask();
+                await CompleteNewRoot(cache, snapshot, next).ConfigureAwait(false);
+            }
         }
         catch (Exception problem) when (!_disposing.IsCancellationRequested)
         {
             if (!Fail(problem))
                 Log.NotFollowed(problem);
+        }
+    }
+
+    /// <summary>Drops the values of a previous root once the new one is complete, unless another snapshot comes first.</summary>
+    private async Task CompleteNewRoot(TreeCache cache, TreeSnapshot snapshot, Task next)
+    {
+        while (_known.CompleteAt is not null && !next.IsCompleted)
+        {
+            await next.WaitAsync(CompletionCheck, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!next.IsCompleted && cache.IsCurrent && Now >= _known.CompleteAt)
+                Take(snapshot);
         }
     }
 
@@ -198,6 +246,11 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         if (LacksRequiredRoot(snapshot))
         {
+            if (_known.LoseRoot(Now))
+            {
+                Save(_known.Values);
+                Publish(_known.Values);
+            }
             ReportMissingRoot(path);
             return;
         }
@@ -212,14 +265,30 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         _loggedDenials = denied;
 
         var values = Values(snapshot, path);
-        if (snapshot.IsConsistent && denied.Length == 0)
-            _file?.Confirmed(values.ToDictionary(static value => value.Key, static value => Encoding.UTF8.GetBytes(value.Value!)));
         lock (_gate)
-        {
             foreach (var (key, lastKnown) in Data)
                 if (denied.Any(znode => IsAtOrBelow(key, KeyOf(znode[path.Length..]))))
                     values[key] = lastKnown;
-            Data = values;
+        if (!optional)
+            AddKeptValues(snapshot, values);
+        if (snapshot.IsConsistent && denied.Length == 0 && !_keepsValues)
+            Save(values);
+        Publish(values);
+    }
+
+    private void AddKeptValues(TreeSnapshot snapshot, Dictionary<string, string?> values)
+    {
+        _known.Take(snapshot, values, isStarting: !_first.Task.IsCompleted, Now);
+        if (_known.KeepsValues && !_keepsValues)
+            Log.RootReplaced();
+        _keepsValues = _known.KeepsValues;
+    }
+
+    private void Publish(Dictionary<string, string?> values)
+    {
+        lock (_gate)
+        {
+            Data = new Dictionary<string, string?>(values, values.Comparer);   // a copy, because applications can set values
             _hasValues = true;
         }
         if (_first.TrySetResult())

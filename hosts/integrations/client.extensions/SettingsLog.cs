@@ -38,8 +38,10 @@ internal sealed partial class SettingsLog(string path)
     /// Logs that the root znode or the chroot of a non-optional configuration source went missing after the initial load.
     /// </summary>
     public void RootMissing(string znode) => WarnOfStaleSettings(
-        $"{znode} does not exist. Using the last known values until it does. Create it and its children in one transaction, because "
-        + "an empty znode clears the settings.");
+        $"{znode} does not exist. Using the last known values until it is created again, with its settings.");
+
+    /// <summary>Logs that the root znode was created again, and lacks settings that the previous one had.</summary>
+    public void RootReplaced() => WarnOfStaleSettings($"{path} was created again. Using the last known values until it has its settings.");
 
     /// <summary>Logs a warning about the on-disk settings cache: its values are being used, or it cannot be read or written.</summary>
     public void CacheMessage(string message)
