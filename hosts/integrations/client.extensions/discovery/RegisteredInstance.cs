@@ -16,7 +16,7 @@ internal sealed partial class RegisteredInstance(
     private Task? _removing;
     private Task _registering = Task.CompletedTask;
     private volatile ServiceRegistration? _registration;
-    private volatile string? _failure;   // why the instance can never be registered
+    private volatile string? _absence = "The instance is not registered yet.";   // null if there is nothing to register
     private string? _fault;
 
     // Report Degraded at worst. The application still works, and a restart would not make the servers accept it.
@@ -49,11 +49,17 @@ internal sealed partial class RegisteredInstance(
 
     public void Dispose() => _stopping.Dispose();
 
+    private bool IsConnected => registry.Connection.Current is { State: SessionState.Connected };
+
+    private string NoSession => IsConnected ? "" : $" {registry.Connection.LastError?.Message ?? "The client is connecting."}";
+
     private string? FindProblem() => _registration switch
     {
-        null => _failure,
+        null => _absence,
         { Rejection: { } rejection } => rejection,
         { State: RegistrationState.Blocked, Path: var path } => $"Another session owns {path}. Give each instance its own ID.",
+        { State: not RegistrationState.Registered, Path: var path } => $"{path} is not registered.{NoSession}",
+        { Path: var path } when !IsConnected => $"{path} may no longer be registered: the connection was lost.",
         _ => null,
     };
 
@@ -63,6 +69,7 @@ internal sealed partial class RegisteredInstance(
         {
             if (await instance(_stopping.Token).ConfigureAwait(false) is not { } own)
             {
+                _absence = null;
                 NothingToRegister();
                 return;
             }
@@ -86,7 +93,7 @@ internal sealed partial class RegisteredInstance(
         }
         catch (Exception problem)
         {
-            _failure = problem.Message;
+            _absence = problem.Message;
             NotRegistered(problem.Message);
         }
     }

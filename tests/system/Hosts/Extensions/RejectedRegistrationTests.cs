@@ -15,6 +15,7 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
     private readonly LogLines _log = new();
     private QuorateSession _operator = null!;
+    private MemoryTransport _network = null!;
     private volatile HealthStatus _database = HealthStatus.Healthy;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -23,6 +24,7 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
+        _network = new(_ensemble);
         _operator = await QuorateSession.ConnectAsync(
             new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(_ensemble) }, Cancel);
         await _operator.EnsureExistsAsync(Service, Cancel);
@@ -78,6 +80,27 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
         await AdvanceUntil(async () => await HealthOf(host) == HealthStatus.Healthy);
         Assert.NotNull(await _operator.ExistsAsync($"/shop{Instance}", Cancel));
         Assert.Single(Rejections);
+        await host.StopAsync(Cancel);
+    }
+
+    [Fact]
+    public async Task An_instance_is_degraded_while_it_has_no_session()
+    {
+        using var host = await Start("member-1/shop");
+        Assert.Equal(HealthStatus.Degraded, await HealthOf(host));
+        await _operator.CreateAsync("/shop", cancellationToken: Cancel);
+        await AdvanceUntil(async () => await HealthOf(host) == HealthStatus.Healthy);
+        Assert.NotNull(await _operator.ExistsAsync($"/shop{Instance}", Cancel));
+
+        var connection = host.Services.GetRequiredService<QuorateConnection>();
+        _network.CutOff();
+        _ensemble.ExpireSession(connection.Current!.Id);
+        await AdvanceUntil(() => Task.FromResult(connection.Current is not { State: SessionState.Connected }));
+        Assert.Equal(HealthStatus.Degraded, await HealthOf(host));
+        await _operator.Transaction().Delete($"/shop{Service}").Delete("/shop/services").Delete("/shop").CommitAsync(Cancel);
+        _network.Heal();
+        await AdvanceUntil(() => Task.FromResult(connection.LastError is ArgumentException));
+        Assert.Equal(HealthStatus.Degraded, await HealthOf(host));
         await host.StopAsync(Cancel);
     }
 
@@ -166,7 +189,7 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new LogLinesProvider(_log));
-        builder.Services.UseTransport(new MemoryTransport(_ensemble)).AddQuorateServiceInstance(static _ => Orders());
+        builder.Services.UseTransport(_network).AddQuorateServiceInstance(static _ => Orders());
         builder.Services.AddHealthChecks().AddCheck("database", () => new(_database));
         builder.AddQuorateClient("quorate", options =>
         {
