@@ -51,7 +51,7 @@ public sealed partial class QuorateConnection
         Request(OpCode.AddWatch, path, session => session.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="QuorateSession.Transaction"/>
-    public QuorateTransaction Transaction() => new(new(this), _chroot, Options.EffectiveAcl);
+    public QuorateTransaction Transaction() => new(new(this), _chroot);
 
     internal async ValueTask<T> Request<T>(
         OpCode op, string? path, Func<QuorateSession, ValueTask<T>> send, CancellationToken cancellationToken)

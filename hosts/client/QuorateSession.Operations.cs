@@ -45,13 +45,16 @@ public sealed partial class QuorateSession
         var isSequential = kind is ZnodeKind.PersistentSequential or ZnodeKind.EphemeralSequential or ZnodeKind.PersistentSequentialTtl;
         Check(path, isSequential);
         var op = CreateRecords.OperationOf(kind, timeToLive);
+        acl ??= _defaultAcl.Entries;
+        if (acl is null)
+            return ValueTask.FromException<CreatedZnode>(NoDefaultAcl(path));
         var operation = _creates.Rent(op, path, static (in answer, ref reader) =>
         {
             var created = CreateReply.Read(ref reader, OpCode.Create2);
             return new(ZnodePath.Read(created.Path, answer.ChrootBytes), created.Stat);
         });
         operation.IsSequential = isSequential;
-        CreateRecords.Write(operation.Writer, _servers.Chroot, path, data.Span, kind, acl ?? DefaultAcl, timeToLive);
+        CreateRecords.Write(operation.Writer, _servers.Chroot, path, data.Span, kind, acl, timeToLive);
         return Begin(operation, cancellationToken);
     }
 
@@ -175,7 +178,7 @@ public sealed partial class QuorateSession
     }
 
     /// <summary>Creates a transaction, a group of writes that succeed or fail atomically.</summary>
-    public QuorateTransaction Transaction() => new(new(this), _servers.Chroot, DefaultAcl);
+    public QuorateTransaction Transaction() => new(new(this), _servers.Chroot);
 
     /// <summary>Creates a batch of reads, sent as one request.</summary>
     public QuorateReadBatch ReadBatch() => new(this, _servers.Chroot);
@@ -292,12 +295,19 @@ public sealed partial class QuorateSession
     private async ValueTask CreateAncestors(string chroot, string path, ZnodeKind kind, CancellationToken cancellationToken)
     {
         var op = kind == ZnodeKind.Container ? OpCode.CreateContainer : OpCode.Create;
+        var acl = _defaultAcl.Entries;
+        if (acl is null)
+        {
+            if (!await Exists(chroot, path, cancellationToken).ConfigureAwait(IsSimulated))
+                throw NoDefaultAcl(path);
+            return;
+        }
         NoAuthException? refusal = null;
         for (var end = path.IndexOf('/', 1); ; end = path.IndexOf('/', end + 1))
         {
             var ancestor = end < 0 ? path : path[..end];
             var operation = _plainOperations.Rent(op, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
-            CreateRecords.Write(operation.Writer, chroot, ancestor, default, kind, DefaultAcl, null);
+            CreateRecords.Write(operation.Writer, chroot, ancestor, default, kind, acl, null);
             try
             {
                 await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);

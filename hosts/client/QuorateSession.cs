@@ -59,6 +59,7 @@ public sealed partial class QuorateSession
             Prefetch(server);   // resolve in parallel, so that slow DNS does not use up connection attempts one by one
         Callbacks = new(options.CallbackFailed, _transport);
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
+        _defaultAcl = new(_options.EffectiveAcl);
         _pump = new(this);
         if (OwnThreads.IsRealTime(_transport.Time))
             _callbackThreads = new(OwnThreads.StartForCallbacks, idleTime: TimeSpan.FromMilliseconds(100));
@@ -168,6 +169,7 @@ public sealed partial class QuorateSession
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
             return;
+        _chrootAclTimer?.Dispose();
         await GiveUpRecipes().ConfigureAwait(IsSimulated);
         if (State == SessionState.Connected)
             try
@@ -255,7 +257,7 @@ public sealed partial class QuorateSession
             while (_servers.Chroot.Length > 0)
                 try
                 {
-                    await CheckChroot(deadline.Token).ConfigureAwait(IsSimulated);
+                    await EnterChroot(deadline.Token).ConfigureAwait(IsSimulated);
                     return;
                 }
                 catch (QuorateException lost) when (lost.Code == ErrorCode.ConnectionLoss)
@@ -281,29 +283,14 @@ public sealed partial class QuorateSession
 
     internal TimeSpan RequestTimeout => _options.RequestTimeout;
 
-    internal IReadOnlyList<AclRule> DefaultAcl => _options.EffectiveAcl;
-
     private string? Folder => (_transport as TcpTransport)?.Folder;
 
     private string? SilentFolder(string what) => Folder is not { } folder ? null
         : $"The server in {folder} {what} within {_options.ConnectTimeout.TotalSeconds:0.###} s.{LastFault} "
             + $"Run quorate status --dir {folder} to find out why.";
 
-    private async Task CheckChroot(CancellationToken cancellationToken)
-    {
-        if (await Exists(_servers.Chroot, "/", cancellationToken).ConfigureAwait(IsSimulated))
-            return;
-        if (!_options.CreateChroot)
-            throw new ArgumentException(
-                $"The chroot {_servers.Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.",
-                new NoNodeException(OpCode.Exists, _servers.Chroot));
-        await CreateAncestors("", _servers.Chroot, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
-    }
-
     internal static Instant NowOf(TimeProvider time) =>
         new((long)(time.GetTimestamp() * ((double)TimeSpan.TicksPerSecond / time.TimestampFrequency)));
-
-    internal string Chroot => _servers.Chroot;
 
     private string LastFault => _lastFault.Length == 0 ? "" : $" Last attempt: {_lastFault.TrimEnd('.')}.";
 

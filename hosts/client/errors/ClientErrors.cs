@@ -34,6 +34,16 @@ internal static class ClientErrors
         _ => new(error, op, path, $"{Describe(op, path)} failed: {error}."),
     };
 
+    /// <summary>Creates the exception for a create without an ACL in a private chroot whose ACL cannot be used.</summary>
+    public static QuorateException NoDefaultAcl(string path, string chroot, string obstacle) => new(
+        ErrorCode.InvalidAcl, OpCode.Create, path,
+        $"{path} was not created. It cannot inherit the ACL of the chroot {chroot}: {obstacle}. Set QuorateOptions.DefaultAcl, or --acl "
+        + "for a command. auth::cdrwa admits only this client's identity.");
+
+    /// <summary>Creates the exception for a recipe that cannot create its znodes, because the chroot was deleted.</summary>
+    public static QuorateException ChrootDeleted(ErrorCode code, string path, string chroot) =>
+        new(code, OpCode.Create, path, $"The chroot {chroot} does not exist. Create it again.");
+
     /// <summary>Creates the exception for a request without a reply.</summary>
     public static QuorateException Unanswered(
         RequestOutcome outcome, ErrorCode error, OpCode op, string? path, SessionState state, string lastFault)

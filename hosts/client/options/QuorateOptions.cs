@@ -21,7 +21,8 @@ public sealed partial record QuorateOptions
 
     /// <summary>
     /// Gets or sets the access control list of every znode that the connection creates without an explicit one, including the znodes of
-    /// all recipes and their missing parents, or <see langword="null"/> for <see cref="AclRule.Open"/>. Existing znodes keep their ACLs.
+    /// all recipes and their missing parents, or <see langword="null"/> for the default: the chroot's ACL if that has no <c>world</c>
+    /// entry, and otherwise <see cref="AclRule.Open"/>. Existing znodes keep their ACLs.
     /// </summary>
     /// <remarks>
     /// <see cref="AclRule.Creator"/> admits only clients with the same identity. Contenders for a lock must be able to read each other's
@@ -125,7 +126,7 @@ public sealed partial record QuorateOptions
     /// </summary>
     public ulong? Seed { get; set; }
 
-    /// <summary>The default is applied here, because the framework's binder would append a configured ACL to an initial value.</summary>
+    /// <summary>The ACL of new znodes, unless they inherit that of a private chroot.</summary>
     internal IReadOnlyList<AclRule> EffectiveAcl => DefaultAcl ?? AclRule.Open;
 
     /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
@@ -178,7 +179,7 @@ public sealed partial record QuorateOptions
         _ = ZnodePath.Checked(ServicesRoot);
         return this with
         {
-            DefaultAcl = EffectiveAcl.SequenceEqual(AclRule.Open) ? AclRule.Open : [.. EffectiveAcl],
+            DefaultAcl = DefaultAcl is null ? null : DefaultAcl.SequenceEqual(AclRule.Open) ? AclRule.Open : [.. DefaultAcl],
             ConnectTimeout = Counted(ConnectTimeout),
             RequestTimeout = Counted(RequestTimeout),
             CloseTimeout = Counted(CloseTimeout),

@@ -15,16 +15,19 @@ internal static class CreateRecords
         return kind == ZnodeKind.Container ? OpCode.CreateContainer : lives ? OpCode.CreateTtl : OpCode.Create2;
     }
 
-    public static void Write(
+    /// <returns>The position of the ACL.</returns>
+    public static int Write(
         JuteWriter writer, string chroot, string path, ReadOnlySpan<byte> data, ZnodeKind kind, IReadOnlyList<AclRule> acl,
         TimeSpan? timeToLive)
     {
         ZnodePath.Write(writer, chroot, path);
         writer.Buffer(data);
+        var aclPosition = writer.Position;
         WriteAcl(writer, acl);
         writer.Int((int)kind);
         if (timeToLive is { } life)
             writer.Long((long)life.TotalMilliseconds);
+        return aclPosition;
     }
 
     public static void WriteAcl(JuteWriter writer, IReadOnlyList<AclRule> acl)

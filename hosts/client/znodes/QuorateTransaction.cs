@@ -11,15 +11,17 @@ public sealed class QuorateTransaction
     private readonly Arena _record = new(256, 64 << 10);
     private readonly List<(OpCode Op, string Path, bool IsSequential)> _operations = [];
     private readonly string _chroot;
-    private readonly IReadOnlyList<AclRule> _defaultAcl;
+
+    /// <summary>The creates without an ACL. The record has the open ACL for each, because only the session knows the default.</summary>
+    private List<(string Path, int AclPosition)>? _withoutAcl;
+
     private ContenderHandle? _requiredLock;
     private bool _isSent;
 
-    internal QuorateTransaction(SessionSource sessions, string chroot, IReadOnlyList<AclRule> defaultAcl)
+    internal QuorateTransaction(SessionSource sessions, string chroot)
     {
         _sessions = sessions;
         _chroot = chroot;
-        _defaultAcl = defaultAcl;
     }
 
     /// <summary>Adds an operation that creates a znode. Its result contains the path, including any sequence number.</summary>
@@ -30,7 +32,9 @@ public sealed class QuorateTransaction
     {
         var isSequential = kind is ZnodeKind.PersistentSequential or ZnodeKind.EphemeralSequential or ZnodeKind.PersistentSequentialTtl;
         var writer = Add(CreateRecords.OperationOf(kind, timeToLive), path, isSequential);
-        CreateRecords.Write(writer, _chroot, path, data.Span, kind, acl ?? _defaultAcl, timeToLive);
+        var aclPosition = CreateRecords.Write(writer, _chroot, path, data.Span, kind, acl ?? AclRule.Open, timeToLive);
+        if (acl is null)
+            (_withoutAcl ??= []).Add((path, aclPosition));
         return this;
     }
 
@@ -70,7 +74,7 @@ public sealed class QuorateTransaction
         if (_operations.Count > NamedPathsMax)
             paths += $" and {_operations.Count - NamedPathsMax} more";
         var results = await _sessions.Request(
-            OpCode.Multi, paths, session => session.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken),
+            OpCode.Multi, paths, session => session.CommitAsync(RecordFor(session), paths, _requiredLock, cancellationToken),
             cancellationToken).ConfigureAwait(IsSimulated);
         // The caller did not add the guard, so neither the results nor the index of a failure count it.
         var guards = _requiredLock is null ? 0 : 1;
@@ -106,6 +110,27 @@ public sealed class QuorateTransaction
         _operations.Add((OpCode.Check, handle.HolderPath, false));
         _requiredLock = handle;
         return this;
+    }
+
+    /// <summary>Returns the record with the session's default ACL in the creates that have none.</summary>
+    private ReadOnlySpan<byte> RecordFor(QuorateSession session)
+    {
+        if (_withoutAcl is null)
+            return _record.Written;
+        var acl = session.DefaultAclFor(_withoutAcl[0].Path);
+        if (ReferenceEquals(acl, AclRule.Open))
+            return _record.Written;
+        var record = new Arena(_record.Written.Length);
+        var writer = new JuteWriter(record);
+        var copied = 0;
+        foreach (var (_, position) in _withoutAcl)
+        {
+            writer.Raw(_record.Written[copied..position]);
+            CreateRecords.WriteAcl(writer, acl);
+            copied = position + AclList.Open.Length;
+        }
+        writer.Raw(_record.Written[copied..]);
+        return record.Written;
     }
 
     private QuorateTransaction AddVersioned(OpCode op, string path, int version)

@@ -26,7 +26,7 @@ public readonly record struct ZnodeAcl(IReadOnlyList<AclRule> Entries, Stat Stat
 /// <param name="Id">The identity, in the scheme's format.</param>
 public readonly record struct AclRule(Permissions Permissions, string Scheme, string Id)
 {
-    /// <summary>Gets an ACL that grants all permissions to everyone. A connection without a <c>DefaultAcl</c> uses it.</summary>
+    /// <summary>Gets an ACL that grants all permissions to everyone. It is the default outside a private chroot.</summary>
     public static IReadOnlyList<AclRule> Open { get; } = [new(Permissions.All, "world", "anyone")];
 
     /// <summary>Gets an ACL that grants read permission to everyone.</summary>

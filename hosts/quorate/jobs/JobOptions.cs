@@ -18,7 +18,7 @@ internal sealed class JobOptions
 
     private readonly Option<string[]> _acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS",
         "An ACL entry for the znodes that this command creates, including parents. auth::cdrwa admits only your own identity. "
-        + "Default: world:anyone:cdrwa.");
+        + "Default: the ACL of a private chroot, or else world:anyone:cdrwa.");
 
     /// <summary>
     /// Adds the COMMAND argument and the shared options to the given command, and makes <paramref name="run"/> its action.
@@ -106,7 +106,7 @@ internal sealed class JobOptions
     public QuorateOptions OptionsOf(ParseResult parsed) => Session.OptionsOf(parsed) with
     {
         SessionTimeout = SessionTimeoutOf(parsed),
-        DefaultAcl = parsed.GetValue(_acl) is { Length: > 0 } entries ? AclText.Parse(entries) : AclRule.Open,
+        DefaultAcl = parsed.GetValue(_acl) is { Length: > 0 } entries ? AclText.Parse(entries) : null,
     };
 
     private TimeSpan SessionTimeoutOf(ParseResult parsed) =>

@@ -37,7 +37,7 @@ internal sealed partial class Contender
     {
         // A retry resumes at the first ancestor whose create was lost or throttled. Starting from the root again might never finish, if the
         // client allows fewer outstanding requests than the path has levels.
-        var skipped = _retriedParent ?? 0;
+        var skipped = _retriedParent ?? (ulong)_settings.ChrootLevels;
         _parentsFrom = _lastTicket + 1;
         _retriedParent = null;
         _lastTicket += skipped;   // keeps (ticket - _parentsFrom) equal to the ancestor's level
@@ -48,7 +48,7 @@ internal sealed partial class Contender
     private void CreateGuessedParents(RecipeEffects effects)
     {
         var levels = Path.Count((byte)'/');
-        CreateContainers(skippedLevels: levels - GuessedParents, effects);
+        CreateContainers(skippedLevels: Math.Max(levels - GuessedParents, _settings.ChrootLevels), effects);
         _guessesTo = _lastTicket;
     }
 

@@ -6,6 +6,9 @@ internal sealed record ContenderSettings
     /// <summary>The path of the queue's parent znode, in UTF-8, with the chroot; never the root. It is created if missing.</summary>
     public required ReadOnlyMemory<byte> Path { get; init; }
 
+    /// <summary>How many leading components of <see cref="Path"/> are the chroot, which is never created: its ACL is unknown.</summary>
+    public int ChrootLevels { get; init; }
+
     /// <summary>The lock mode, which determines the predecessors to wait for.</summary>
     public required LockMode LockMode { get; init; }
 

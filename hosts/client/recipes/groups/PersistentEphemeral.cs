@@ -237,11 +237,10 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         {
             await session.EnsureContainers(ZnodePath.Parent(Path), CancellationToken.None).ConfigureAwait(IsSimulated);
         }
-        catch (NoNodeException missing)
+        catch (NoNodeException)
         {
             // Change the code, because the registration treats NoNode as a lost race and retries without a pause.
-            var message = $"The chroot {session.Chroot} does not exist. Create it again.";
-            throw new QuorateException(ErrorCode.BadArguments, missing.Operation, Path, message, missing);
+            throw ClientErrors.ChrootDeleted(ErrorCode.BadArguments, Path, session.Chroot);
         }
     }
 

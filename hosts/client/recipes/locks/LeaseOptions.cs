@@ -24,11 +24,12 @@ public sealed record LeaseOptions
     internal ContenderSettings Settings(QuorateSession client, string path, LockMode mode, TimeSpan? timeout)
     {
         var acl = new Arena(64);
-        CreateRecords.WriteAcl(new(acl), client.DefaultAcl);
+        CreateRecords.WriteAcl(new(acl), client.DefaultAclFor(path));
         var now = client.Now;
         return new()
         {
             Path = client.AbsoluteBytes(path),
+            ChrootLevels = client.Chroot.AsSpan().Count('/'),
             LockMode = mode,
             Data = _data ?? DescribeProcess(),
             Acl = acl.Written.ToArray(),

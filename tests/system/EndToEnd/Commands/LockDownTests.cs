@@ -79,7 +79,8 @@ public sealed partial class LockDownTests : IAsyncLifetime
     [InlineData("lock", "/locks/a")]
     [InlineData("elect", "/elections/a")]
     [InlineData("register", "billing")]
-    public async Task With_the_acl_option_other_users_cannot_modify_the_znodes_of_a_job_command(string command, string name)
+    [InlineData("lock", "/locks/a", "--acl", "auth::cdrwa")]
+    public async Task Other_users_cannot_modify_the_znodes_of_a_job_command(string command, string name, params string[] options)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -87,7 +88,7 @@ public sealed partial class LockDownTests : IAsyncLifetime
         using var job = new CommandProcess(
         [
             command, .. subject, "--server", $"{_server.Endpoint}/billing", "--auth", $"digest:{Billing}", "--session-timeout", "60",
-            .. Code("Add an application", "--acl ").Split(' '), "--", "sleep", "600",
+            .. options, "--", "sleep", "600",
         ]);
         await using var billing = As(Billing);
         await using var tree = await billing.OpenTreeCacheAsync("/billing", cancellationToken: Cancel);
@@ -96,6 +97,15 @@ public sealed partial class LockDownTests : IAsyncLifetime
         await AssertProtected("/billing");
         job.Signal(Signals.Terminate);
         await job.Exit(Cancel);
+    }
+
+    [Fact]
+    public async Task Other_users_cannot_modify_what_quorate_create_creates_in_the_chroot()
+    {
+        string[] session = ["--server", $"{_server.Endpoint}/billing", "--auth", $"digest:{Billing}"];
+        Assert.Equal(0, (await QuorateProcess.Run(Cancel, ["create", "/a", .. session])).Code);
+        Assert.Equal(0, (await QuorateProcess.Run(Cancel, ["create", "/b/c", "--parents", .. session])).Code);
+        await AssertProtected("/billing", "/billing/a", "/billing/b/c");
     }
 
     [Fact]
