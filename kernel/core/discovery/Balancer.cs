@@ -9,7 +9,8 @@ internal readonly record struct Call<T>(Callee<T> Callee, long Number, bool IsTr
 /// <summary>A client-side load balancer that picks a service instance for each call, and ejects instances whose calls fail.</summary>
 /// <remarks>
 /// Instances are grouped by <see cref="Rank"/>, and a call goes to the best non-empty group. So ejected and not-ready instances are avoided
-/// while better ones exist, but are still used as a last resort.
+/// while better ones exist, but are still used as a last resort. The best group is kept between calls. A call draws from it until an
+/// instance passes its filters, and visits all instances only if that fails.
 /// </remarks>
 internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings settings, SeededRandom random)
 {
@@ -21,7 +22,18 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>How long a successful call counts as evidence that the instance is not hung.</summary>
     private static readonly TimeSpan SuccessLasts = TimeSpan.FromMilliseconds(500);
 
-    private readonly List<Callee<T>> _candidates = [];
+    /// <summary>How many drawn instances the filters may reject before all instances are visited.</summary>
+    private const int DrawsMax = 32;
+
+    private static readonly Filters All = new(Any: null, Suspects: static _ => true);
+
+    private readonly Candidates<T> _best = new(), _filtered = new();
+
+    /// <summary>By status: how many more of the instances in use are in service than ejected.</summary>
+    private readonly int[] _spare = new int[(int)ServiceStatus.Draining];
+
+    private IReadOnlyList<Callee<T>>? _surveyed;   // the instances from which _best and _spare were derived
+    private Instant _nextTrial;
     private long _calls;
 
     private enum Rank
@@ -32,6 +44,16 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         Ejected,
     }
 
+    private readonly record struct Filters(Func<T, bool>? Any, Func<T, bool>? Suspects)
+    {
+        public bool Pass(Callee<T> callee)
+        {
+            if (callee.Presence == Presence.Vanished || Any?.Invoke(callee.Listing.Value) == false)
+                return false;
+            return callee.Presence != Presence.Suspect || Suspects?.Invoke(callee.Listing.Value) == true;
+        }
+    }
+
     /// <summary>Chooses an instance and counts the call as outstanding. Returns null if no instance passes the filters.</summary>
     /// <param name="now">The time.</param>
     /// <param name="filter">Which instances can take the call; null for all.</param>
@@ -40,31 +62,17 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// </param>
     public Call<T>? Begin(Instant now, Func<T, bool>? filter, Func<T, bool>? suspectFilter)
     {
-        _candidates.Clear();
-        var best = Rank.Ejected;
-        bool? hasWeighted = null;   // computed lazily, because it is needed only for the rare instance with weight 0
-        for (var i = 0; i < table.Callees.Count; i++)
-        {
-            var callee = table.Callees[i];
-            var rank = RankOf(callee, now);
-            if (rank > best || !MayCall(callee, filter, suspectFilter))
-                continue;
-            if (callee.Listing.Weight == 0 && (hasWeighted ??= HasWeighted(filter, suspectFilter)))
-                continue;
-            if (rank < best)
-                _candidates.Clear();
-            best = rank;
-            _candidates.Add(callee);
-        }
-        if (_candidates.Count == 0)
+        Survey(now);
+        var filters = new Filters(filter, suspectFilter);
+        if ((LessLoadedOfTwo(_best, filters) ?? ChooseAmongAll(filters, now)) is not { } chosen)
             return null;
-        var chosen = best == Rank.Ejected ? LeastRecentlyCalled() : LessLoadedOfTwo();
+        var isTrial = chosen.IsEjected && RankOf(chosen, now) != Rank.Ejected;
         Invariant.Holds(chosen.Presence != Presence.Vanished);
         if (chosen.IsEjected)
             PostponeTrial(chosen, now);   // so that only this one call probes whether the ejected instance has recovered
         chosen.Outstanding++;
         chosen.LastCall = ++_calls;
-        return new(chosen, chosen.LastCall, IsTrial: chosen.IsEjected && best != Rank.Ejected);
+        return new(chosen, chosen.LastCall, isTrial);
     }
 
     /// <summary>Records the outcome of a call. Returns true if this ejected the instance or ended its ejection.</summary>
@@ -90,33 +98,73 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>Stops counting the given call as outstanding, whether or not its outcome was reported.</summary>
     public void End(Call<T> call) => call.Callee.Outstanding--;
 
-    private static bool MayCall(Callee<T> callee, Func<T, bool>? filter, Func<T, bool>? suspectFilter)
-    {
-        if (callee.Presence == Presence.Vanished || filter?.Invoke(callee.Listing.Value) == false)
-            return false;
-        return callee.Presence != Presence.Suspect || suspectFilter?.Invoke(callee.Listing.Value) == true;
-    }
-
     private static bool IsInUse(Callee<T> callee) =>
         callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false };
 
-    /// <summary>
-    /// Returns the instance's weight, but at least 1, so that instances with weight 0 share calls equally when used as a fallback.
-    /// </summary>
-    private static int ShareOf(Callee<T> callee) => Math.Max(1, callee.Listing.Weight);
+    /// <summary>Derives the best group and the spare instances again, if the table has changed or a trial has become due.</summary>
+    private void Survey(Instant now)
+    {
+        if (ReferenceEquals(_surveyed, table.Callees) && now < _nextTrial)
+            return;
+        _surveyed = table.Callees;
+        _nextTrial = Instant.Never;
+        Array.Clear(_spare);
+        var hasWeightless = false;
+        foreach (var callee in _surveyed)
+        {
+            hasWeightless |= callee.Listing.Weight == 0;
+            if (IsInUse(callee))
+                _spare[(int)callee.Listing.Status] += callee.IsEjected ? -1 : 1;
+            if (callee.IsEjected && now < callee.TrialAt)
+                _nextTrial = Instant.Earlier(_nextTrial, callee.TrialAt);
+        }
+        var best = Collect(_best, All, now);
+        // A filter that rejects the ejected instances can make a ready one with weight 0 eligible, which outranks this group.
+        var dependsOnFilters = best == Rank.NotReady && hasWeightless;
+        if (best == Rank.Ejected || dependsOnFilters)
+            _best.Clear();
+    }
+
+    private Callee<T>? ChooseAmongAll(Filters filters, Instant now)
+    {
+        var best = Collect(_filtered, filters, now);
+        if (_filtered.Count == 0)
+            return null;
+        var chosen = best == Rank.Ejected ? _filtered.LeastRecentlyCalled() : LessLoadedOfTwo(_filtered, All);
+        _filtered.Clear();
+        return chosen;
+    }
+
+    /// <summary>Collects the best group of the instances that pass the filters, and returns its rank.</summary>
+    private Rank Collect(Candidates<T> group, Filters filters, Instant now)
+    {
+        group.Clear();
+        var best = Rank.Ejected;
+        bool? hasWeighted = null;   // computed lazily, because it is needed only for the rare instance with weight 0
+        foreach (var callee in table.Callees)
+        {
+            var rank = RankOf(callee, now);
+            if (rank > best || !filters.Pass(callee))
+                continue;
+            if (callee.Listing.Weight == 0 && (hasWeighted ??= HasWeighted(filters)))
+                continue;
+            if (rank < best)
+                group.Clear();
+            best = rank;
+            group.Add(callee);
+        }
+        return best;
+    }
 
     /// <summary>
     /// Whether a ready instance with a positive weight can take the call. A listed instance counts even while it is ejected, so an ejection
     /// does not send traffic to instances with weight 0.
     /// </summary>
-    private bool HasWeighted(Func<T, bool>? filter, Func<T, bool>? suspectFilter)
+    private bool HasWeighted(Filters filters)
     {
-        for (var i = 0; i < table.Callees.Count; i++)
-        {
-            var callee = table.Callees[i];
-            if (callee.Listing is { Weight: > 0, Status: ServiceStatus.Ready } && IsInUse(callee) && MayCall(callee, filter, suspectFilter))
+        foreach (var callee in table.Callees)
+            if (callee.Listing is { Weight: > 0, Status: ServiceStatus.Ready } && IsInUse(callee) && filters.Pass(callee))
                 return true;
-        }
         return false;
     }
 
@@ -140,7 +188,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
             return;
         }
         callee.Failures++;
-        if (callee.Failures >= FailuresToEject && MayEjectForErrors(callee))
+        if (callee.Failures >= FailuresToEject && MayEjectForErrors(callee, now))
             Eject(callee, now);
     }
 
@@ -163,7 +211,11 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         : settings.Zone is not null && callee.Listing.Zone == settings.Zone ? Rank.ReadyInZone
         : Rank.Ready;
 
-    private void PostponeTrial(Callee<T> callee, Instant now) => callee.TrialAt = now + Ejection(callee.Ejections);
+    private void PostponeTrial(Callee<T> callee, Instant now)
+    {
+        callee.TrialAt = now + Ejection(callee.Ejections);
+        _surveyed = null;
+    }
 
     private TimeSpan Ejection(int factor) => new(settings.EjectionTime.Ticks * factor);
 
@@ -171,52 +223,35 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// Whether ejecting the given instance would leave at least half of the instances with its status in service. If more than half return
     /// errors, the cause is probably shared, such as bad requests, and ejecting more would not help.
     /// </summary>
-    private bool MayEjectForErrors(Callee<T> failing)
+    private bool MayEjectForErrors(Callee<T> failing, Instant now)
     {
-        var spare = 0;
-        foreach (var callee in table.Callees)
-            if (IsInUse(callee) && callee.Listing.Status == failing.Listing.Status)
-                spare += callee.IsEjected || callee == failing ? -1 : 1;
-        return spare >= 0;
-    }
-
-    /// <summary>Picks the candidates round-robin, so that one round finds any instance that has recovered.</summary>
-    private Callee<T> LeastRecentlyCalled()
-    {
-        var oldest = _candidates[0];
-        foreach (var callee in _candidates)
-            if (callee.LastCall < oldest.LastCall)
-                oldest = callee;
-        return oldest;
+        Survey(now);
+        return _spare[(int)failing.Listing.Status] >= (IsInUse(failing) ? 2 : 0);
     }
 
     /// <summary>
     /// Power of two choices: draws two candidates at random in proportion to their weights. The second is chosen only if its load
     /// (outstanding calls divided by weight), including this call, would not exceed the load of the first. So under low load, calls are
-    /// distributed by weight alone.
+    /// distributed by weight alone. Returns null if the draws find no instance that passes the filters.
     /// </summary>
-    private Callee<T> LessLoadedOfTwo()
+    private Callee<T>? LessLoadedOfTwo(Candidates<T> group, Filters filters)
     {
-        var first = Draw(except: null);
-        if (first.Outstanding == 0 || _candidates.Count == 1)
+        if (Draw(group, filters, except: null) is not { } firstAt)
+            return null;
+        var first = group[firstAt];
+        if (first.Outstanding == 0 || group.Count == 1)
             return first;
-        var second = Draw(except: first);
-        return (second.Outstanding + 1L) * ShareOf(first) <= (long)first.Outstanding * ShareOf(second) ? second : first;
+        if (Draw(group, filters, except: firstAt) is not { } secondAt)
+            return null;
+        var second = group[secondAt];
+        return (second.Outstanding + 1L) * first.Share <= (long)first.Outstanding * second.Share ? second : first;
     }
 
-    private Callee<T> Draw(Callee<T>? except)
+    private int? Draw(Candidates<T> group, Filters filters, int? except)
     {
-        var total = 0L;
-        foreach (var callee in _candidates)
-            total += callee == except ? 0 : ShareOf(callee);
-        var rest = (long)random.Below((ulong)total);
-        for (var i = 0; ; i++)
-        {
-            if (_candidates[i] == except)
-                continue;
-            rest -= ShareOf(_candidates[i]);
-            if (rest < 0)
-                return _candidates[i];
-        }
+        for (var left = Math.Min(DrawsMax, group.Count); left > 0; left--)
+            if (group.Draw(random, except) is var index && filters.Pass(group[index]))
+                return index;
+        return null;
     }
 }

@@ -30,6 +30,9 @@ internal sealed class Callee<T>(Listing<T> listing)
 {
     public Listing<T> Listing { get; set; } = listing;
 
+    /// <summary>The weight, but at least 1, so that instances with weight 0 share calls equally when used as a fallback.</summary>
+    public int Share => Math.Max(1, Listing.Weight);
+
     public Presence Presence { get; set; }
 
     public Instant VanishedAt { get; set; }

@@ -26,6 +26,7 @@ internal sealed class Caller : PeriodicClient
     private readonly Queue<Call<int>> _outstanding = [];
     private readonly HashSet<string> _watched = [], _rewritten = [];
     private SortedDictionary<string, Listing<int>?> _children = [];
+    private Dictionary<string, Listing<int>> _applied = [];
     private SessionId _session;
 
     /// <param name="plan">The plan of the client.</param>
@@ -107,7 +108,7 @@ internal sealed class Caller : PeriodicClient
         {
             foreach (var gone in _rewritten.Where(child => !_children.ContainsKey(child)).ToList())
                 Drained(gone);
-            _table.Update([.. _children.Values!], isConfirmed: true, Now);
+            UpdateTable();
             _checker.Listed([.. _children.Values!], Now);
         }
         if (exists)
@@ -119,6 +120,15 @@ internal sealed class Caller : PeriodicClient
     private static int NumberOf(string path) => int.Parse(path.AsSpan(Service.Length + 1), CultureInfo.InvariantCulture);
 
     private static string ZoneOf(int number) => number % 3 == 0 ? "a" : "b";
+
+    private void UpdateTable()
+    {
+        var listings = _children.Values.Select(static listing => listing!).ToList();
+        _table.Update(
+            listings.FindAll(listing => !ReferenceEquals(listing, _applied.GetValueOrDefault(listing.Id))),
+            [.. _applied.Keys.Except(_children.Keys).Order(StringComparer.Ordinal)], isConfirmed: true, Now);
+        _applied = listings.ToDictionary(static listing => listing.Id);
+    }
 
     private void Listed(PathList names)
     {

@@ -86,7 +86,7 @@ public sealed class CallerTests
     public void Cached_instances_missing_from_the_registry_are_kept_only_if_they_answered_or_the_registry_is_empty(
         string listed, string called)
     {
-        _table.Update([Instance('a'), Instance('b')], isConfirmed: false, _now);
+        _table.Update([Instance('a'), Instance('b')], removed: [], isConfirmed: false, _now);
         Call('a', CallOutcome.Succeeded);
         List(listed);
         Assert.Equal(called, Called());
@@ -262,13 +262,44 @@ public sealed class CallerTests
         Assert.True(Begin('a').IsTrial);
     }
 
+    [Fact]
+    public void A_call_examines_one_instance_of_a_large_service()
+    {
+        List([.. Enumerable.Range(0, 1000).Select(static number => Instance((char)number) with { Weight = 1 + number })]);
+        Call('a', CallOutcome.Unreachable);
+        var examined = 0;
+        for (var i = 0; i < 100; i++)
+            End(_balancer.Begin(_now, _ => ++examined > 0, null)!.Value, CallOutcome.Succeeded);
+        Assert.Equal(100, examined);
+    }
+
+    [Fact]
+    public void A_filter_that_rejects_the_ejected_instance_prefers_weight_zero_to_not_ready()
+    {
+        List([Instance('a'), Instance('b') with { Weight = 0 }, Instance('c') with { Status = ServiceStatus.NotReady }]);
+        Call('a', CallOutcome.Unreachable);
+        Assert.Equal('b', NameOf(_balancer.Begin(_now, static name => name != 'a', null)!.Value.Callee));
+    }
+
+    [Fact]
+    public void An_address_stays_taken_until_its_last_instance_has_left()
+    {
+        List([Instance('a'), Instance('b') with { Addresses = ["a"] }]);
+        List([Instance('b') with { Addresses = ["a"] }]);
+        Assert.Equal("b", Called());
+        List("");
+        Assert.Equal("b", Suspects);
+    }
+
     private static Listing<char> Instance(char name) => new($"{name}", new(1), [$"{name}"], ServiceStatus.Ready, 1, null, name);
 
     private static char NameOf(Callee<char> callee) => callee.Listing.Value;
 
     private void List(string names) => List([.. names.Select(Instance)]);
 
-    private void List(Listing<char>[] listings) => _table.Update(listings, isConfirmed: true, _now);
+    private void List(Listing<char>[] listings) => _table.Update(
+        listings, [.. _table.Callees.Select(static callee => callee.Listing.Id).Except(listings.Select(static listing => listing.Id))],
+        isConfirmed: true, _now);
 
     private void Wait(TimeSpan span)
     {

@@ -12,7 +12,7 @@ internal sealed class CacheFile : IDisposable
     private readonly CacheStore _store;
     private readonly string _file;
     private readonly ITimer _timer;
-    private Dictionary<string, byte[]>? _confirmed;
+    private IEnumerable<KeyValuePair<string, byte[]>>? _confirmed;
     private bool _isUnsaved, _isSaving, _hasFailed, _isDisposed;
 
     /// <param name="store">The directory. It is created if necessary.</param>
@@ -35,7 +35,8 @@ internal sealed class CacheFile : IDisposable
     public required Action<string> Report { get; init; }
 
     /// <summary>Saves a list that the servers have confirmed, in the background.</summary>
-    public void Confirmed(Dictionary<string, byte[]> list)
+    /// <param name="list">An immutable list, which is enumerated only to save it.</param>
+    public void Confirmed(IEnumerable<KeyValuePair<string, byte[]>> list)
     {
         // The age of a list counts from when it was last current, so an unchanged one is saved again now and then.
         var period = TimeSpan.FromSeconds(Math.Clamp(_store.MaxAge.TotalSeconds / 10, 0.1, 600));
@@ -79,7 +80,7 @@ internal sealed class CacheFile : IDisposable
     {
         for (var isFirst = true; ; isFirst = false)
         {
-            Dictionary<string, byte[]> list;
+            IEnumerable<KeyValuePair<string, byte[]>> list;
             lock (_gate)
             {
                 if (isFirst && _isSaving)
@@ -90,7 +91,7 @@ internal sealed class CacheFile : IDisposable
                 list = _confirmed!;
                 _isUnsaved = false;
             }
-            Write(list);
+            Write(new(list));
             _store.SweepIfDue();
         }
     }

@@ -5,13 +5,11 @@ namespace Quorate;
 /// <summary>Represents an immutable snapshot of a subtree.</summary>
 public sealed class TreeSnapshot
 {
-    private readonly ImmutableSortedDictionary<string, ZnodeData> _nodes;
+    private readonly ZnodeMap _nodes;
 
-    internal TreeSnapshot(ImmutableSortedDictionary<string, ZnodeData> nodes, bool isConsistent) =>
-        (_nodes, IsConsistent) = (nodes, isConsistent);
+    internal TreeSnapshot(ZnodeMap nodes, bool isConsistent) => (_nodes, IsConsistent) = (nodes, isConsistent);
 
-    internal static TreeSnapshot Empty { get; } = new(ImmutableSortedDictionary.Create<string, ZnodeData>(StringComparer.Ordinal),
-        isConsistent: false);
+    internal static TreeSnapshot Empty { get; } = new(new ZnodeMap.Builder().ToImmutable(), isConsistent: false);
 
     /// <summary>
     /// Gets a value indicating whether the snapshot reflects a single point in time. If znodes changed faster than they could be read, the
@@ -23,21 +21,35 @@ public sealed class TreeSnapshot
     internal ImmutableHashSet<string> Denied { get; init; } = [];
 
     /// <summary>Gets the paths, in ordinal order.</summary>
-    public IEnumerable<string> Paths => _nodes.Keys;
+    public IEnumerable<string> Paths => _nodes.Entries.Select(static entry => entry.Key);
 
     /// <summary>Gets the number of znodes.</summary>
-    public int Count => _nodes.Count;
+    public int Count => _nodes.Entries.Count;
 
     /// <summary>Gets the znode at the specified path. Returns <see langword="false"/> if it does not exist.</summary>
-    public bool TryGet(string path, out ZnodeData node) => _nodes.TryGetValue(path, out node);
+    public bool TryGet(string path, out ZnodeData node) => _nodes.TryGet(path, out node);
 
     /// <summary>Gets a znode's data, or <see langword="null"/> if the znode does not exist.</summary>
-    public byte[]? this[string path] => _nodes.TryGetValue(path, out var node) ? node.Data : null;
+    public byte[]? this[string path] => TryGet(path, out var node) ? node.Data : null;
 
-    /// <summary>Returns the names of a znode's children, in ordinal order. Takes time proportional to the size of the snapshot.</summary>
-    public IReadOnlyList<string> Children(string path) =>
-        [.. _nodes.Keys.Where(child => child.Length > path.Length && child.Length > 1 && ZnodePath.Parent(child) == path).Select(
-            ZnodePath.Name)];
+    /// <summary>Returns the names of a znode's children, in ordinal order.</summary>
+    public IReadOnlyList<string> Children(string path)
+    {
+        List<string> names = [];
+        if (path.Length == 0)
+            return names;
+        var prefix = path == "/" ? path : $"{path}/";
+        var next = _nodes.Seek($"{prefix}\0");
+        while (next is not null && next.StartsWith(prefix, StringComparison.Ordinal))
+        {
+            var slash = next.IndexOf('/', prefix.Length);
+            if (slash < 0)
+                names.Add(next[prefix.Length..]);
+            // The character after '/' is '0', so that seek skips the rest of a child's descendants.
+            next = _nodes.Seek(slash < 0 ? $"{next}\0" : $"{next.AsSpan(0, slash)}0");
+        }
+        return names;
+    }
 
     /// <summary>Returns the differences from an earlier snapshot, sorted by path. A znode that was recreated counts as changed.</summary>
     /// <remarks>Takes time proportional to the size of the snapshots, unlike <see cref="TreeCache.ReadChangesAsync"/>.</remarks>
@@ -45,8 +57,8 @@ public sealed class TreeSnapshot
     {
         ArgumentNullException.ThrowIfNull(previous);
         var changes = new List<TreeChange>();
-        using var before = previous._nodes.GetEnumerator();
-        using var after = _nodes.GetEnumerator();
+        using var before = previous._nodes.Entries.GetEnumerator();
+        using var after = _nodes.Entries.GetEnumerator();
         var hasBefore = before.MoveNext();
         var hasAfter = after.MoveNext();
         while (hasBefore || hasAfter)

@@ -35,7 +35,8 @@ internal sealed class ListFallback : IDisposable
     private TimeProvider Time => _registry.Connection.Time;
 
     /// <summary>Cancels the fallback, because a majority has answered, and saves its list in the background.</summary>
-    public void Confirmed(Dictionary<string, byte[]> list)
+    /// <param name="list">An immutable list, which is enumerated only to save it.</param>
+    public void Confirmed(IEnumerable<KeyValuePair<string, byte[]>> list)
     {
         lock (_gate)
             (_isConfirmed, _isRefused) = (true, false);

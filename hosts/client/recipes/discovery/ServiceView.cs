@@ -41,19 +41,19 @@ public sealed class ServiceView : IAsyncDisposable
 
     private ServiceLists Lists => _shared.Latest.Value;
 
-    /// <summary>Returns the ready instances, falling back to those that are not ready if there are none.</summary>
-    internal IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false)
-    {
-        var lists = Lists;
-        return includeSuspects ? ServiceLists.UsableOf([.. lists.Instances, .. lists.Suspects]) : lists.Usable;
-    }
+    /// <summary>
+    /// Returns the ready instances, falling back to those that are not ready if there are none. It is the same object until the view
+    /// changes.
+    /// </summary>
+    internal IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false) =>
+        includeSuspects ? Lists.UsableWithSuspects : Lists.Usable;
 
     /// <summary>
     /// Returns the next usable instance in round-robin order, or <see langword="null"/> if there is none. Suspects and ejections are
     /// ignored.
     /// </summary>
     public ServiceInstance? Pick() =>
-        Lists.Usable is [_, ..] usable ? usable[(int)(Interlocked.Increment(ref _nextIndex) % (ulong)usable.Length)] : null;
+        Lists.Usable is [_, ..] usable ? usable[(int)(Interlocked.Increment(ref _nextIndex) % (ulong)usable.Count)] : null;
 
     /// <summary>
     /// Selects an instance for a call. Narrows the candidates by ejection, status and zone, then picks the less loaded of two weighted

@@ -1,21 +1,5 @@
 namespace Quorate;
 
-/// <summary>An immutable snapshot of a view's instances and suspects.</summary>
-internal sealed record ServiceLists(bool IsKnown, ServiceInstance[] Instances, ServiceInstance[] Suspects, bool IsEmpty)
-{
-    public ServiceInstance[] Usable { get; } = UsableOf(Instances);
-
-    public static ServiceInstance[] UsableOf(ServiceInstance[] instances)
-    {
-        var ready = Prefer(instances, static instance => instance.Status == ServiceStatus.Ready);
-        return Prefer(ready, static instance => instance.Weight > 0);
-    }
-
-    /// <summary>Returns the instances that meet a condition, or all if none does.</summary>
-    private static ServiceInstance[] Prefer(ServiceInstance[] instances, Predicate<ServiceInstance> condition) =>
-        Array.FindAll(instances, condition) is [_, ..] preferred ? preferred : instances;
-}
-
 /// <summary>
 /// The one view of a service in a registry. An <see cref="InstanceTable{T}"/> and a <see cref="Balancer{T}"/> decide; this class passes
 /// lists, calls and the time to them.
@@ -31,8 +15,8 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     private readonly SeededRandom _random;
     private readonly ITimer _timer;
     private readonly HashSet<string> _drained = [];
-    private Dictionary<string, (byte[] Data, Listing<ServiceInstance>? Listing)> _decoded = [];
-    private Published<ServiceLists> _latest = new(new(IsKnown: false, [], [], IsEmpty: true));
+    private HashSet<string> _fallbackIds = [];
+    private Published<ServiceLists> _latest = new(ServiceLists.Unknown);
     private TreeCache? _cache;
     private ListFallback? _fallback;
     private volatile bool _isConfirmed, _hasUnlisted;
@@ -65,7 +49,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
 
     public void Start()
     {
-        _fallback = new(_registry, _path, hasData: true, list => Use(list, snapshot: null), () => IsCurrent);
+        _fallback = new(_registry, _path, hasData: true, UseFallback, () => IsCurrent);
         _cache = new(_registry.Connection, _path, depth: 1, this);
     }
 
@@ -111,11 +95,15 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     // A session expires only after a period of silence, so a write just before the deletion indicates a graceful shutdown.
     void TreeCache.IObserver.Missed(string path) => Drained(path);
 
-    void TreeCache.IObserver.Published(TreeSnapshot snapshot)
+    void TreeCache.IObserver.Published(TreeSnapshot snapshot, IReadOnlyList<TreeChange> changes)
     {
-        var list = snapshot.Paths.Where(path => path != _path).ToDictionary(ZnodePath.Name, path => snapshot[path]!);
-        _fallback!.Confirmed(list);
-        Use(list, snapshot);
+        _fallback!.Confirmed(snapshot.Paths.Where(IsInstance).Select(path => KeyValuePair.Create(ZnodePath.Name(path), snapshot[path]!)));
+        Use(changes.Select(static change => change.Path).Where(IsInstance).Select(ZnodePath.Name), Read, isConfirmed: true);
+
+        bool IsInstance(string path) => path != _path;
+
+        Listing<ServiceInstance>? Read(string id) =>
+            snapshot.TryGet(ZnodePath.Child(_path, id), out var node) ? ListingOf(id, node.Data, node.Stat.Czxid) : null;
     }
 
     bool TreeCache.IObserver.Tolerates(QuorateException refusal)
@@ -139,44 +127,60 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         // leak.
         var id = ZnodePath.Name(path);
         lock (_gate)
-            if (_table.Callees.Any(callee => callee.Listing.Id == id))
+            if (_table.Find(id) is not null)
                 _drained.Add(id);
     }
 
     private (ServiceInstance? Instance, string? Fault) Decode(string id, byte[] data) =>
         ServiceEntry.Decode(_registry.Layout, Service, id, data);
 
-    /// <summary>
-    /// Applies a new instance list. The snapshot is null for a fallback list, which no majority confirmed. Calls do not overlap.
-    /// </summary>
-    private void Use(Dictionary<string, byte[]> list, TreeSnapshot? snapshot)
+    private Listing<ServiceInstance>? ListingOf(string id, byte[] data, Zxid created) => Decode(id, data).Instance is not { } instance
+        ? null
+        : new(
+            id, created, [.. instance.AllEndpoints.Select(static endpoint => $"{endpoint.Uri.Host}:{endpoint.Uri.Port}")], instance.Status,
+            instance.Weight, instance.Zone, instance);
+
+    private void UseFallback(Dictionary<string, byte[]> list)
     {
-        _decoded = list.ToDictionary(static pair => pair.Key, pair =>
-            _decoded.TryGetValue(pair.Key, out var known) && known.Data == pair.Value ? known
-            : (pair.Value, ListingOf(pair.Key, pair.Value)));
-        Listing<ServiceInstance>[] listings =
-        [
-            .. _decoded.Values.Select(static known => known.Listing).OfType<Listing<ServiceInstance>>()
-                .OrderBy(static listing => listing.Id, StringComparer.Ordinal),
-        ];
-        List<string> added;
+        Use(list.Keys, id => list.TryGetValue(id, out var data) ? ListingOf(id, data, created: default) : null, isConfirmed: false);
+        _fallbackIds = [.. list.Keys];
+    }
+
+    /// <summary>Applies a new instance list. Calls do not overlap.</summary>
+    /// <param name="changedIds">The instances that differ from the previous snapshot; all of them for a fallback list.</param>
+    /// <param name="read">Returns an instance of the new list; null if it is missing or unreadable.</param>
+    /// <param name="isConfirmed">False for a fallback list, which no majority confirmed.</param>
+    private void Use(IEnumerable<string> changedIds, Func<string, Listing<ServiceInstance>?> read, bool isConfirmed)
+    {
+        string[] drained;
         lock (_gate)
         {
-            foreach (var id in _drained)
-                _table.RemoveDrained(id);
+            drained = [.. _drained];
             _drained.Clear();
-            added = _table.Update(listings, _isConfirmed = snapshot is not null, Now);
-            Publish(isNewList: true);
         }
-        if (snapshot is not null && added.Count > 0)
-            _registry.Reused(this, [.. added]);
+        string[] ids = [.. changedIds.Union(_fallbackIds).Union(drained).Order(StringComparer.Ordinal)];
+        _fallbackIds = [];
+        var listings = Array.ConvertAll(ids, id => read(id));
+        List<string> newAddresses;
+        lock (_gate)
+        {
+            var before = Listed(ids);
+            foreach (var id in drained)
+                _table.RemoveDrained(id);
+            newAddresses = _table.Update(
+                [.. listings.OfType<Listing<ServiceInstance>>()], [.. ids.Where((_, i) => listings[i] is null)], isConfirmed, Now);
+            _isConfirmed = isConfirmed;
+            Publish(removed: before, added: Listed(ids), isNewList: true);
+        }
+        if (isConfirmed && newAddresses.Count > 0)
+            _registry.Reused(this, [.. newAddresses]);
         _registry.UpdateView(this);
-
-        Listing<ServiceInstance>? ListingOf(string id, byte[] data) => Decode(id, data).Instance is not { } instance ? null : new(
-            id, snapshot is not null && snapshot.TryGet(ZnodePath.Child(_path, id), out var node) ? node.Stat.Czxid : default,
-            [.. instance.AllEndpoints.Select(static endpoint => $"{endpoint.Uri.Host}:{endpoint.Uri.Port}")],
-            instance.Status, instance.Weight, instance.Zone, instance);
     }
+
+    private ServiceInstance[] Listed(string[] ids) =>
+        [.. ids.Select(_table.Find).Where(static callee => callee?.Presence == Presence.Listed).Select(ValueOf!)];
+
+    private static ServiceInstance ValueOf(Callee<ServiceInstance> callee) => callee.Listing.Value;
 
     private void Expire() => Change(() =>
     {
@@ -193,25 +197,22 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         {
             if (!change())
                 return;
-            Publish(isNewList: false);
+            Publish(removed: [], added: [], isNewList: false);
         }
         _registry.UpdateView(this);
     }
 
-    private void Publish(bool isNewList)
+    private void Publish(ServiceInstance[] removed, ServiceInstance[] added, bool isNewList)
     {
-        var lists = new ServiceLists(
-            IsKnown: true, Where(static callee => callee.Presence == Presence.Listed),
-            Where(static callee => callee is { Presence: Presence.Suspect, IsEjected: false }), _table.Callees.Count == 0);
-        _hasUnlisted = _table.Callees.Count > lists.Instances.Length;
-        if (isNewList || lists.IsEmpty != _latest.Value.IsEmpty || !lists.Suspects.SequenceEqual(_latest.Value.Suspects))
-            Published<ServiceLists>.Replace(ref _latest, lists);
+        ServiceInstance[] suspects =
+            [.. _table.Unlisted.Where(static callee => callee is { Presence: Presence.Suspect, IsEjected: false }).Select(ValueOf)];
+        var lists = _latest.Value;
+        _hasUnlisted = _table.Unlisted.Count > 0;
+        if (isNewList || _table.IsEmpty != lists.IsEmpty || !suspects.SequenceEqual(lists.Suspects))
+            Published<ServiceLists>.Replace(ref _latest, lists.With(removed, added, suspects, _table.IsEmpty));
         // Timers count whole milliseconds.
         var due = Math.Max(1, Math.Ceiling((_table.NextDeadline - Now).TotalMilliseconds));
         _timer.Change(
             _table.NextDeadline == Instant.Never ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(due), Timeout.InfiniteTimeSpan);
-
-        ServiceInstance[] Where(Func<Callee<ServiceInstance>, bool> holds) =>
-            [.. _table.Callees.Where(holds).Select(static callee => callee.Listing.Value)];
     }
 }

@@ -93,8 +93,7 @@ internal sealed partial class BalancingHandler(
                 continue;
             }
             var target = route.Target(uri, call.Instance);
-            var hasOthers = route.View.Instances.Concat(route.View.Suspects.Where(suspect => MayCall(suspect, route)))
-                .Any(other => other.Id != call.Instance.Id && !tried.Contains(other.Id) && route.Serves(other));
+            var hasOthers = HasOthers(route, call.Instance, tried);
             try
             {
                 var response = await Send(request, target, route, call, hasOthers, cancellationToken).ConfigureAwait(false);
@@ -137,6 +136,20 @@ internal sealed partial class BalancingHandler(
         ServiceCall? Begin(string? except) => route.View.BeginCall(
             instance => instance.Id != except && !tried.Contains(instance.Id) && route.Serves(instance),
             suspect => MayCall(suspect, route));
+    }
+
+    private bool HasOthers(ServiceRoute route, ServiceInstance chosen, HashSet<string> tried)
+    {
+        var instances = route.View.Instances;
+        for (var i = 0; i < instances.Count; i++)
+            if (IsOther(instances[i]))
+                return true;
+        foreach (var suspect in route.View.Suspects)
+            if (IsOther(suspect) && MayCall(suspect, route))
+                return true;
+        return false;
+
+        bool IsOther(ServiceInstance other) => other.Id != chosen.Id && !tried.Contains(other.Id) && route.Serves(other);
     }
 
     private async Task Try(HttpRequestMessage request, Uri uri, ServiceRoute route, ServiceCall trial)
@@ -183,8 +196,9 @@ internal sealed partial class BalancingHandler(
         // Forbids new connections to a suspect instance, whose address another process may have taken over. This checks the address being
         // dialed, because the connection pool may call it after the request has already been retried on another instance.
         bool IsForbidden((string Host, int Port) address) =>
-            !MayConnectToSuspects(route) && !route.View.Instances.Any(instance => IsAt(instance, address))
-            && ((call.IsSuspect && IsAt(call.Instance, address)) || route.View.Suspects.Any(suspect => IsAt(suspect, address)));
+            !MayConnectToSuspects(route)
+            && ((call.IsSuspect && IsAt(call.Instance, address)) || route.View.Suspects.Any(suspect => IsAt(suspect, address)))
+            && !route.View.Instances.Any(instance => IsAt(instance, address));
 
         bool IsAt(ServiceInstance instance, (string, int) address) =>
             route.EndpointOf(instance) is { } at && OpenConnections.AddressOf(at) == address;

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
@@ -20,7 +19,9 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
 
     private static readonly ConditionalWeakTable<SocketsHttpHandler, OpenConnections> Watched = [];
 
-    private readonly ConcurrentDictionary<Stream, (string Host, int Port)> _streams = new();
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(string Host, int Port), List<Stream>> _streams = [];
+    private int _addsUntilSweep;
 
     /// <param name="IsForbidden">Returns true if no new connection may be opened to the given address.</param>
     /// <param name="Timeout">The connect timeout.</param>
@@ -53,8 +54,32 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
 
     public bool Reach(Uri endpoint)
     {
-        var address = AddressOf(endpoint);
-        return _streams.Any(open => open.Value == address && open.Key.CanRead);
+        lock (_gate)
+            return _streams.TryGetValue(AddressOf(endpoint), out var streams) && streams.Exists(static stream => stream.CanRead);
+    }
+
+    private void Add((string Host, int Port) address, Stream stream)
+    {
+        lock (_gate)
+        {
+            if (--_addsUntilSweep < 0)
+                Sweep();
+            _streams.TryAdd(address, []);
+            _streams[address].Add(stream);
+        }
+    }
+
+    /// <summary>Forgets the closed connections. The next sweep waits for as many new ones as are open, which amortizes its cost.</summary>
+    private void Sweep()
+    {
+        _addsUntilSweep = 0;
+        foreach (var (address, streams) in _streams)
+        {
+            streams.RemoveAll(static stream => !stream.CanRead);
+            _addsUntilSweep += streams.Count;
+            if (streams.Count == 0)
+                _streams.Remove(address);
+        }
     }
 
     private static async ValueTask<Stream> ConnectTcp(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
@@ -83,14 +108,12 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
             await Task.Delay(BusyWait, cancellationToken).ConfigureAwait(false);
             throw new UnauthorizedAccessException($"Not opening a new connection to the suspect instance at {address}.");
         }
-        foreach (var (closed, _) in _streams.Where(static open => !open.Key.CanRead))
-            _streams.TryRemove(closed, out _);
         using var late = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         late.CancelAfter(rules.Timeout);
         try
         {
             var stream = await connect(context, late.Token).ConfigureAwait(false);
-            _streams[stream] = address;
+            Add(address, stream);
             return stream;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

@@ -28,17 +28,22 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
     /// <summary>
     /// Returns whether the given endpoint is a default endpoint, which receives the calls whose URI does not specify an endpoint name.
     /// </summary>
-    public static bool IsDefault(NamedEndpoint endpoint) =>
-        endpoint.Name.Length == 0 || Same(endpoint.Name, "default") || Same(endpoint.Name, endpoint.Uri.Scheme);
+    public static bool IsDefault(NamedEndpoint endpoint) => IsDefault(endpoint.Name, endpoint.Uri);
 
     public bool Serves(ServiceInstance instance) => EndpointOf(instance) is not null;
 
     /// <summary>
     /// Returns the instance's endpoint that matches this route. An endpoint registered without a scheme matches any scheme.
     /// </summary>
-    public Uri? EndpointOf(ServiceInstance instance) => instance.AllEndpoints.FirstOrDefault(endpoint =>
-        (Scheme is null || endpoint.Uri.Scheme == "tcp" || Same(endpoint.Uri.Scheme, Scheme))
-        && (Same(endpoint.Name, Name) || (IsDefault(endpoint) && IsDefault(endpoint with { Name = Name ?? "" }))))?.Uri;
+    public Uri? EndpointOf(ServiceInstance instance)
+    {
+        if (Matches("", instance.Endpoint))
+            return instance.Endpoint;
+        for (var i = 0; i < instance.OtherEndpoints.Count; i++)
+            if (instance.OtherEndpoints[i] is var (name, uri) && Matches(name, uri))
+                return uri;
+        return null;
+    }
 
     public Uri Target(Uri call, ServiceInstance instance)
     {
@@ -48,6 +53,14 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
             $"{scheme}://{endpoint.Authority}{endpoint.AbsolutePath.TrimEnd('/')}{call.PathAndQuery}",
             new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });   // keep the caller's path and query verbatim
     }
+
+    private bool Matches(string name, Uri uri)
+    {
+        var hasScheme = Scheme is null || uri.Scheme == "tcp" || Same(uri.Scheme, Scheme);
+        return hasScheme && (Same(name, Name) || (IsDefault(name, uri) && IsDefault(Name ?? "", uri)));
+    }
+
+    private static bool IsDefault(string name, Uri uri) => name.Length == 0 || Same(name, "default") || Same(name, uri.Scheme);
 
     private static bool Same(string one, string? other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
 }

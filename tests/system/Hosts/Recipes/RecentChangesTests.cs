@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using CsCheck;
 
 namespace Quorate.Tests.Hosts.Recipes;
@@ -13,13 +12,13 @@ public sealed class RecentChangesTests
     public void Comparing_the_recent_paths_finds_the_same_changes_as_comparing_all_znodes() =>
         Gen.Select(Gen.Int[0, 40], Gen.Int[0, 3]).Array[0, 6].Array[1, 40].Sample(static batches =>
         {
-            var nodes = ImmutableSortedDictionary.Create<string, ZnodeData>(StringComparer.Ordinal);
+            var nodes = new ZnodeMap.Builder();
             List<(TreeSnapshot Snapshot, RecentChanges Changes)> history = [(TreeSnapshot.Empty, RecentChanges.None)];
             foreach (var batch in batches)
             {
                 foreach (var (name, zxid) in batch)
-                    nodes = zxid == 0 ? nodes.Remove($"/{name}") : nodes.SetItem($"/{name}", WrittenAt(zxid));
-                var snapshot = new TreeSnapshot(nodes, isConsistent: true);
+                    nodes.Set($"/{name}", zxid == 0 ? null : WrittenAt(zxid));
+                var snapshot = new TreeSnapshot(nodes.ToImmutable(), isConsistent: true);
                 var changes = history[^1].Changes.Add(snapshot.Since(history[^1].Snapshot), snapshot.Count);
                 foreach (var (seen, seenChanges) in history)
                     Assert.Equal(snapshot.Since(seen), snapshot.ChangesAt(changes.PathsSince(seenChanges), seen));
