@@ -77,7 +77,9 @@ public sealed partial class QuorateSession
             FrameBytes = options.MaxRequestBytes,
             SetWatchesBytes = Math.Min(RearmingBytes, options.MaxRequestBytes),
         };
-        _client = new(settings, options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+        var seed = options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        _client = new(settings, seed);
+        CounterTurns = new(new SeededRandom(seed).Split());
         _timer = CreateDeadline(() => Process(Tick));
     }
 
