@@ -46,9 +46,15 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             _corruption.Add(loss);
         List<string> notes = _isJournalElsewhere ? _notes : [.. _inspection.Notes, .. _notes];
         return new(
-            folder, _corruption.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _corruption, notes,
+            folder, _corruption.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, [.. _corruption], notes,
             [.. superblock.Select(View)], [.. marks.Select(View)], journal, snapshots, View(_inspection.State),
-            [.. _inspection.Sessions.Select(View)], withTree ? [.. _inspection.Znodes.Select(View)] : null);
+            [.. _inspection.Sessions.Select(View)], withTree ? Znodes() : null);
+    }
+
+    private IEnumerable<ZnodeView> Znodes()
+    {
+        for (var znode = _inspection.ZnodeAfter(null); znode is { } found; znode = _inspection.ZnodeAfter(found))
+            yield return View(found);
     }
 
     private void RecordSlot(string file, int slot, BlockCondition condition)
@@ -85,12 +91,23 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             var record = report.Records[i];
             if (statuses[i] == RecordStatus.Corrupt)
                 _corruption.Add($"{name}, offset {record.Offset}: {record.Bytes} bytes are corrupt.");
-            if (allRecords || statuses[i] is RecordStatus.Corrupt or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
+            if (statuses[i] is RecordStatus.Corrupt or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
                 shown.Add(View(record, statuses[i], bytes));
         }
         var condition = isOtherVersion ? Word(report.Condition) : Word(header);
         var marked = report.Preamble.Marked?.Index.Value ?? 0;
-        return new(file.Number, name, length, condition, report.First.Value, marked, statuses.Length, shown);
+        var view = new SegmentView(file.Number, name, length, condition, report.First.Value, marked, statuses.Length, shown);
+        return allRecords
+            ? view with { Records = AllRecords(file, bytes.Length, diskId, statuses) }
+            : view with { Hidden = statuses.Length - shown.Count };
+    }
+
+    /// <summary>Reads a segment again, so that only one at a time is in memory.</summary>
+    private IEnumerable<RecordView> AllRecords(DiskFile file, long length, ulong diskId, RecordStatus[] statuses)
+    {
+        var bytes = Bytes(file, length);
+        foreach (var (record, status) in DataFolderReport.Segment(file.Number, diskId, bytes).Records.Zip(statuses))
+            yield return View(record, status, bytes);
     }
 
     private List<SnapshotView> Snapshots(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest)

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Quorate.Kernel.StateMachine;
 using Command = System.CommandLine.Command;
 
@@ -29,14 +30,17 @@ internal static class History
             // The directory may be a copy of a data directory. Ignore any zoo.cfg inside it, because that file would point to the original
             // directory.
             var (dir, journal) = MemberFolder.FindData(place, isOption: true);
-            var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
+            var (data, log) = (Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
+            var history = Read(znode, data, log);
             using var output = new DataOutput(parsed.GetValue(json));
-            var holders = parsed.GetValue(events) ? [] : LockHolders.Of(znode, history.Events);
-            if (holders.Count > 0)
-                Print(output, holders, parsed.GetValue(at));
+            var time = parsed.GetValue(at)?.ToUnixTimeMilliseconds();
+            if (history.Layout is { } layout && !parsed.GetValue(events))
+                PrintHolders(output, new(znode, layout), time, Replay);
             else
-                Print(output, history.Events, parsed.GetValue(at));
+                Replay(change => Print(output, change, time));
             return 0;
+
+            void Replay(Action<HistoryEvent> each) => ForEachEvent(history, znode, data, log, each);
         });
         return command;
     }
@@ -48,58 +52,95 @@ internal static class History
         var inspection = FolderHistory.Read(folder, logs, () => new(new ZnodeHistory(path)));
         if (inspection.FailedEntry is { } failure)
             Console.Error.WriteLine($"quorate: The history is truncated. {failure}");
-        return inspection.History is { Since: not null } history ? history
+        return inspection.History is { Start: not null } history ? history
             : throw new StartRefusedException($"{folder} has no history yet.");
     }
 
-    private static void Print(DataOutput output, List<LockHolder> holders, DateTimeOffset? at)
+    /// <summary>Passes on the events of a history. If they were too large to keep, reads them from the data directory again.</summary>
+    private static void ForEachEvent(ZnodeHistory history, string path, string folder, string logs, Action<HistoryEvent> each)
     {
-        if (at is { } time)
-            holders = holders.FindAll(holder => holder.From.Milliseconds <= time.ToUnixTimeMilliseconds()
-                && !(holder.Until?.Milliseconds <= time.ToUnixTimeMilliseconds()));
-        if (!output.IsJson)
-            output.Line(Row("held from", "until", "token", "session", "why it ended"));
-        foreach (var holder in holders)
+        if (history.Events is { } kept)
         {
-            var until = holder.Until is { } end ? ReportRows.Time(end.Milliseconds) : "";
-            var label = holder.Data.Length > 0 ? holder.Data : Encoding.UTF8.GetBytes(Path.GetFileName(holder.Znode));
-            var since = ReportRows.Time(holder.From.Milliseconds);
-            var token = holder.Token.Value.ToString(CultureInfo.InvariantCulture);
-            output.Result(Row(since, until, token, holder.Session.ToString(), $"{holder.End}  ({Text(label)})"), json =>
-            {
-                json.WriteString("from", since);
-                if (until.Length > 0)
-                    json.WriteString("until", until);
-                json.WriteString("token", token);
-                json.WriteString("session", holder.Session.ToString());
-                json.WriteString("path", holder.Znode);
-                DataOutput.DataMember(json, holder.Data);
-                if (until.Length > 0)
-                    json.WriteString("end", holder.End);
-            });
+            kept.ForEach(each);
+            return;
         }
+        var done = 0L;
+        ExceptionDispatchInfo? failure = null;
+        FolderHistory.Read(folder, logs, () =>
+        {
+            var again = new ZnodeHistory(path, keptBytesMax: 0);
+            again.Added = change =>
+            {
+                // A later attempt repeats events, and a running member adds some.
+                var isNext = again.Start == history.Start && again.Count == done + 1 && done < history.Count;
+                if (!isNext || failure is not null)
+                    return;
+                done++;
+                try
+                {
+                    each(change);
+                }
+                catch (StartRefusedException e)
+                {
+                    failure = ExceptionDispatchInfo.Capture(e);   // the inspection would blame the log entry
+                }
+            };
+            return new(again);
+        });
+        failure?.Throw();
+        if (done < history.Count)
+            throw new StartRefusedException($"The member purged old files in {folder} while they were being read. Run the command again.");
     }
 
-    private static void Print(DataOutput output, List<HistoryEvent> events, DateTimeOffset? until)
+    private static void PrintHolders(DataOutput output, LockHolders holders, long? at, Action<Action<HistoryEvent>> forEachEvent)
     {
-        foreach (var change in events.Where(it => until is not { } time || it.Time.Milliseconds <= time.ToUnixTimeMilliseconds()))
+        if (!output.IsJson)
+            output.Line(Row("held from", "until", "token", "session", "why it ended"));
+        forEachEvent(change => Print(output, holders.Add(change), at));
+        Print(output, holders.Current, at);
+    }
+
+    private static void Print(DataOutput output, LockHolder? holder, long? at)
+    {
+        if (holder is null || holder.From.Milliseconds > at || holder.Until?.Milliseconds <= at)
+            return;
+        var until = holder.Until is { } end ? ReportRows.Time(end.Milliseconds) : "";
+        var label = holder.Data.Length > 0 ? holder.Data : Encoding.UTF8.GetBytes(Path.GetFileName(holder.Znode));
+        var since = ReportRows.Time(holder.From.Milliseconds);
+        var token = holder.Token.Value.ToString(CultureInfo.InvariantCulture);
+        output.Result(Row(since, until, token, holder.Session.ToString(), $"{holder.End}  ({Text(label)})"), json =>
         {
-            var text = $"{ReportRows.Time(change.Time.Milliseconds)}  {change.Zxid,-16} {NameOf(change.Kind),-9}{change.Path}"
-                + $"{CauseOf(change)}{(change.Data.Length == 0 ? "" : $"  ({Text(change.Data)})")}";
-            output.Result(text, json =>
-            {
-                json.WriteString("time", ReportRows.Time(change.Time.Milliseconds));
-                json.WriteString("zxid", change.Zxid.ToString());
-                json.WriteString("event", NameOf(change.Kind));
-                json.WriteString("path", change.Path);
-                if (change.Session != SessionId.None)
-                    json.WriteString("session", change.Session.ToString());
-                if (change.Owner != SessionId.None)
-                    json.WriteString("ephemeralOwner", change.Owner.ToString());
-                if (change.Kind != HistoryEventKind.Deleted)
-                    DataOutput.DataMember(json, change.Data);
-            });
-        }
+            json.WriteString("from", since);
+            if (until.Length > 0)
+                json.WriteString("until", until);
+            json.WriteString("token", token);
+            json.WriteString("session", holder.Session.ToString());
+            json.WriteString("path", holder.Znode);
+            DataOutput.DataMember(json, holder.Data);
+            if (until.Length > 0)
+                json.WriteString("end", holder.End);
+        });
+    }
+
+    private static void Print(DataOutput output, HistoryEvent change, long? until)
+    {
+        if (change.Time.Milliseconds > until)
+            return;
+        var text = $"{ReportRows.Time(change.Time.Milliseconds)}  {change.Zxid,-16} {NameOf(change.Kind),-9}{change.Path}"
+            + $"{CauseOf(change)}{(change.Data.Length == 0 ? "" : $"  ({Text(change.Data)})")}";
+        output.Result(text, json =>
+        {
+            json.WriteString("time", ReportRows.Time(change.Time.Milliseconds));
+            json.WriteString("zxid", change.Zxid.ToString());
+            json.WriteString("event", NameOf(change.Kind));
+            json.WriteString("path", change.Path);
+            if (change.Session != SessionId.None)
+                json.WriteString("session", change.Session.ToString());
+            if (change.Owner != SessionId.None)
+                json.WriteString("ephemeralOwner", change.Owner.ToString());
+            if (change.Kind != HistoryEventKind.Deleted)
+                DataOutput.DataMember(json, change.Data);
+        });
     }
 
     private static string Row(string from, string until, string token, string session, string end) =>

@@ -63,10 +63,18 @@ internal static class Inspect
         // started while the files were being read.
         RefuseLocked(folder, logFolder);
         if (json)
-            Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
+            WriteJson(report);
         else
             InspectTables.Write(report);
+        RefuseLocked(folder, logFolder);   // --records reads the journal again while it prints
         return report.Intact ? 0 : Corrupt;
+    }
+
+    private static void WriteJson(InspectReport report)
+    {
+        using (var json = new Utf8JsonWriter(new ConsoleBuffer(), new() { Indented = true }))
+            JsonSerializer.Serialize(json, report, InspectJson.Default.InspectReport);
+        Console.WriteLine();
     }
 
     private static void RefuseEmpty(string folder, string logFolder)
@@ -83,5 +91,17 @@ internal static class Inspect
         foreach (var path in (string[])[folder, logFolder])
             if (FolderHolder.Of(path, acceptsCopy: true) is { } holder)
                 throw new StartRefusedException($"{path} is in use by {holder}, which is modifying its files. Stop that server first.");
+    }
+
+    /// <summary>Prints each buffer that a JSON writer has filled. Given a stream, the writer would hold the whole document.</summary>
+    private sealed class ConsoleBuffer : IBufferWriter<byte>
+    {
+        private byte[] _buffer = new byte[16 << 10];
+
+        public void Advance(int count) => Console.Write(Encoding.UTF8.GetString(_buffer, 0, count));
+
+        public Memory<byte> GetMemory(int sizeHint = 0) => _buffer = sizeHint > _buffer.Length ? new byte[sizeHint] : _buffer;
+
+        public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
     }
 }

@@ -5,12 +5,12 @@ namespace Quorate.Cli;
 // The data model of quorate inspect, from which both the --json output and the tables are generated. Identifiers (zxids, session ids,
 // digests and chain checksums) are strings, formatted as in the server log and in four-letter command output.
 
-/// <summary>The content of a data folder.</summary>
+/// <summary>The content of a data folder. The tree, and the records with --records, are produced as they are printed.</summary>
 internal sealed record InspectReport(
     string DataDir, bool Intact, string? Rejection, IReadOnlyList<string> Corruption, IReadOnlyList<string> Notes,
     IReadOnlyList<SlotView> Superblock,
     IReadOnlyList<MarkView> TailMark, IReadOnlyList<SegmentView> Journal, IReadOnlyList<SnapshotView> Snapshots, StateView? State,
-    IReadOnlyList<SessionView> Sessions, IReadOnlyList<ZnodeView>? Tree);
+    IReadOnlyList<SessionView> Sessions, IEnumerable<ZnodeView>? Tree);
 
 /// <summary>A slot of the superblock. Only a valid one has content.</summary>
 internal sealed record SlotView(int Slot, string Condition, SlotContent? Content);
@@ -34,7 +34,12 @@ internal sealed record MarkView(int Slot, string Condition, ulong Sequence, ulon
 /// </summary>
 internal sealed record SegmentView(
     ulong Number, string File, long Bytes, string Header, ulong FirstIndex, ulong Marked, int RecordCount,
-    IReadOnlyList<RecordView> Records);
+    IEnumerable<RecordView> Records)
+{
+    /// <summary>How many records are not listed.</summary>
+    [JsonIgnore]
+    public int Hidden { get; init; }
+}
 
 /// <summary>A journal record, or a range of bytes in a segment that is not a valid record.</summary>
 internal sealed record RecordView(

@@ -26,11 +26,12 @@ internal sealed record StateReport(
 internal readonly record struct SessionReport(SessionId Id, int TimeoutMilliseconds, uint Attachment, int Ephemerals);
 
 /// <summary>Describes a znode found by inspecting a data directory.</summary>
+/// <param name="Slot">Its slot in the tree.</param>
 /// <param name="Path">The path.</param>
 /// <param name="Stat">The stat, as clients see it.</param>
 /// <param name="IsContainer">Whether the znode is a container, which the server deletes once its last child is gone.</param>
 /// <param name="TimeToLive">The time to live of a TTL znode; null for other znodes.</param>
-internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
+internal readonly record struct ZnodeReport(int Slot, string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
 
 /// <summary>Recovers the state of a data directory as a server would, without modifying it.</summary>
 /// <remarks>
@@ -130,24 +131,19 @@ internal sealed class FolderInspection : IRecoverySink
         }
     }
 
-    /// <summary>The znodes. Parents come before their children, and siblings are in creation order.</summary>
-    public IReadOnlyList<ZnodeReport> Znodes
+    /// <summary>
+    /// Returns the znode after the given one, or the root for null; null after the last one. Parents come before their children, and
+    /// siblings are in creation order.
+    /// </summary>
+    public ZnodeReport? ZnodeAfter(ZnodeReport? previous)
     {
-        get
-        {
-            var tree = Machine.Tree;
-            var reports = new List<ZnodeReport>();
-            if (!HasState)
-                return reports;
-            for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
-            {
-                var path = Encoding.UTF8.GetString(tree.PathOf(slot));
-                var owner = tree.OwnerOf(slot);
-                TimeSpan? timeToLive = EphemeralType.IsTtl(owner) ? TimeSpan.FromMilliseconds(EphemeralType.TtlOf(owner)) : null;
-                reports.Add(new(path, tree.StatOf(slot), IsContainer: owner == EphemeralType.Container, timeToLive));
-            }
-            return reports;
-        }
+        var tree = Machine.Tree;
+        var slot = previous is { } last ? tree.NextInSubtree(last.Slot, Tree.Root) : Tree.Root;
+        if (!HasState || slot == Tree.None)
+            return null;
+        var owner = tree.OwnerOf(slot);
+        TimeSpan? timeToLive = EphemeralType.IsTtl(owner) ? TimeSpan.FromMilliseconds(EphemeralType.TtlOf(owner)) : null;
+        return new(slot, Encoding.UTF8.GetString(tree.PathOf(slot)), tree.StatOf(slot), owner == EphemeralType.Container, timeToLive);
     }
 
     /// <summary>Formats the ids of the members recorded in the given superblock slot, with observers in brackets.</summary>

@@ -13,48 +13,63 @@ namespace Quorate.Kernel;
 /// <param name="End">Why the client stopped holding the lock; empty if it still holds it.</param>
 internal sealed record LockHolder(WallTime From, WallTime? Until, Zxid Token, SessionId Session, string Znode, byte[] Data, string End);
 
-/// <summary>Reconstructs the current and past holders of a lock or leadership from the history of its znodes.</summary>
-/// <remarks>
-/// Three layouts are recognized, as in hosts/http/page/locks.js:
-/// - A queue of sequential znodes named by the lock and election recipes of Quorate, Curator or kazoo. The oldest holds the lock.
-/// - A queue of sequential ephemerals with arbitrary names, as in Solr.
-/// - A single ephemeral that all contenders try to create, as in Kafka.
-/// Holders of semaphores and read-write locks are not listed.
-/// </remarks>
-internal static class LockHolders
+/// <summary>The ways in which clients contend for a lock or leadership, as in hosts/http/page/locks.js.</summary>
+internal enum LockLayout
 {
-    /// <summary>
-    /// Returns the lock's holders in chronological order. The list is empty if the path is neither a queue of sequential znodes nor a
-    /// single ephemeral.
-    /// </summary>
-    /// <param name="queue">The path of the queue, or of the single ephemeral.</param>
-    /// <param name="events">
-    /// The history of that path, sorted by zxid. Contenders are ordered by zxid rather than by sequence number, because sequence numbers
-    /// repeat once the counter reaches its maximum.
-    /// </param>
-    public static List<LockHolder> Of(string queue, List<HistoryEvent> events)
+    /// <summary>A queue of sequential znodes named by the lock and election recipes of Quorate, Curator or kazoo.</summary>
+    Recipe,
+    /// <summary>A queue of sequential ephemerals with arbitrary names, as in Solr, or a single ephemeral, as in Kafka.</summary>
+    Ephemerals,
+}
+
+/// <summary>Reconstructs the holders of a lock or leadership from the history of its znodes.</summary>
+/// <remarks>
+/// The oldest contender holds the lock. Contenders are ordered by zxid rather than by sequence number, because sequence numbers repeat once
+/// the counter reaches its maximum. Holders of semaphores and read-write locks are not listed.
+/// </remarks>
+/// <param name="queue">The path of the queue, or of the single ephemeral.</param>
+/// <param name="layout">Which znodes count as contenders.</param>
+internal sealed class LockHolders(string queue, LockLayout layout)
+{
+    private readonly LinkedList<HistoryEvent> _waiting = [];
+    private readonly Dictionary<string, LinkedListNode<HistoryEvent>> _places = [];
+
+    public LockLayout Layout => layout;
+
+    public bool HasHadContender { get; private set; }
+
+    public bool HasHadHolder { get; private set; }
+
+    /// <summary>The holder after the events so far; null if there is none.</summary>
+    public LockHolder? Current { get; private set; }
+
+    /// <summary>Applies the next event, in zxid order. Returns the holder whose tenure it ends, if any.</summary>
+    public LockHolder? Add(HistoryEvent change)
     {
-        // If any child is named the way a known lock recipe names its znodes, only such children count as contenders, because the recipes
-        // ignore all others.
-        var isRecipe = events.Exists(change => LockMode.TryParseNumber(NameIn(queue, change.Path), out _));
-        var holders = new List<LockHolder>();
-        var waiting = new List<HistoryEvent>();
-        foreach (var change in events)
-        {
-            var name = NameIn(queue, change.Path);
-            var contends = isRecipe ? LockMode.TryParseNumber(name, out _)
-                : change.Owner != SessionId.None && (change.Path == queue || (IsSequential(name) && !LockTwin.IsTwin(name)));
-            if (change.Kind == HistoryEventKind.DataSet || !contends)
-                continue;
-            if (change.Kind != HistoryEventKind.Deleted)
-                waiting.Add(change);
-            else
-                waiting.RemoveAll(contender => contender.Path == change.Path);
-            var first = waiting.Count > 0 ? waiting[0] : null;
-            var isShared = isRecipe && first is not null && !LockMode.IsLockOrElection(NameIn(queue, first.Path));
-            Update(holders, isShared ? null : first, change);
-        }
-        return holders;
+        if (change.Kind == HistoryEventKind.DataSet || !Contends(change))
+            return null;
+        HasHadContender = true;
+        if (change.Kind != HistoryEventKind.Deleted)
+            _places[change.Path] = _waiting.AddLast(change);
+        else if (_places.Remove(change.Path, out var place))
+            _waiting.Remove(place);
+        var first = _waiting.First?.Value;
+        if (layout == LockLayout.Recipe && first is not null && !LockMode.IsLockOrElection(NameIn(queue, first.Path)))
+            first = null;
+        if (Current?.Znode == first?.Path)
+            return null;
+        var ended = Current is { } last ? last with { Until = change.Time, End = EndOf(change, last) } : null;
+        Current = first is null ? null : new(change.Time, null, first.Zxid, first.Owner, first.Path, first.Data, "");
+        HasHadHolder = true;
+        return ended;
+    }
+
+    private bool Contends(HistoryEvent change)
+    {
+        var name = NameIn(queue, change.Path);
+        if (layout == LockLayout.Recipe)
+            return LockMode.TryParseNumber(name, out _);
+        return change.Owner != SessionId.None && (change.Path == queue || (IsSequential(name) && !LockTwin.IsTwin(name)));
     }
 
     /// <summary>
@@ -65,15 +80,6 @@ internal static class LockHolders
     {
         var digits = name.Length - 1 - name.LastIndexOfAnyExceptInRange((byte)'0', (byte)'9');
         return digits == 10 || (digits > 10 && name[^10..].StartsWith("0000"u8));
-    }
-
-    private static void Update(List<LockHolder> holders, HistoryEvent? first, HistoryEvent change)
-    {
-        var last = holders.Count > 0 ? holders[^1] : null;
-        if (last is { Until: null } && last.Znode != first?.Path)
-            holders[^1] = last with { Until = change.Time, End = EndOf(change, last) };
-        if (first is not null && (last is not { Until: null } || last.Znode != first.Path))
-            holders.Add(new(change.Time, null, first.Zxid, first.Owner, first.Path, first.Data, ""));
     }
 
     private static string EndOf(HistoryEvent change, LockHolder holder) => change.Cause switch

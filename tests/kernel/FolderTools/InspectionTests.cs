@@ -23,9 +23,9 @@ public class InspectionTests
         var state = inspection.State!;
         Assert.Equal((world.Server.Machine.Digest, world.Server.Machine.AppliedIndex), (state.Digest, state.Index));
         Assert.Equal((world.Server.ZnodeCount, 1, 2), (state.Znodes, state.Ephemerals, state.Sessions));
-        Assert.Equal(state.Znodes, inspection.Znodes.Count);
-        Assert.Equal(["/", "/zookeeper"], inspection.Znodes.Take(2).Select(znode => znode.Path));
-        var ephemeral = Assert.Single(inspection.Znodes, znode => znode.Stat.EphemeralOwner != SessionId.None);
+        Assert.Equal(state.Znodes, ZnodesOf(inspection).Count);
+        Assert.Equal(["/", "/zookeeper"], ZnodesOf(inspection).Take(2).Select(znode => znode.Path));
+        var ephemeral = Assert.Single(ZnodesOf(inspection), znode => znode.Stat.EphemeralOwner != SessionId.None);
         Assert.Equal("/n/e", ephemeral.Path);
         Assert.Equal(1, inspection.Sessions.Single(session => session.Id == ephemeral.Stat.EphemeralOwner).Ephemerals);
         Assert.Null(inspection.Refusal);
@@ -48,7 +48,7 @@ public class InspectionTests
         Assert.True(inspection.IsDone);
         Assert.Null(inspection.Refusal);
         Assert.Null(inspection.State);
-        Assert.Empty(inspection.Znodes);
+        Assert.Empty(ZnodesOf(inspection));
     }
 
     /// <summary>
@@ -206,4 +206,12 @@ public class InspectionTests
     }
 
     private static bool IsFlush(CrashingDisk disk) => disk.Next.Kind == EffectKind.DiskFlush;
+
+    private static List<ZnodeReport> ZnodesOf(FolderInspection inspection)
+    {
+        List<ZnodeReport> znodes = [];
+        for (var znode = inspection.ZnodeAfter(null); znode is { } found; znode = inspection.ZnodeAfter(found))
+            znodes.Add(found);
+        return znodes;
+    }
 }

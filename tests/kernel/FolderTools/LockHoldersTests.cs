@@ -14,7 +14,7 @@ public sealed class LockHoldersTests
     [InlineData("other-0000000000", "b-lock-0000000001", "2", 2)]
     public void The_second_znode_holds_the_lock_when_the_first_is_deleted(string first, string second, string tokens, int since = 3)
     {
-        var holders = LockHolders.Of("/q",
+        var holders = HoldersOf("/q",
         [
             Event(HistoryEventKind.Created, 1, first), Event(HistoryEventKind.Created, 2, second),
             Event(HistoryEventKind.Deleted, 3, first),
@@ -27,19 +27,19 @@ public sealed class LockHoldersTests
     public void A_twin_is_not_a_holder_even_if_it_outlives_its_first_znode()
     {
         const string Twin = "twin_0123456789ab__lock__0000000001";
-        var holders = LockHolders.Of("/q",
+        var holders = HoldersOf("/q",
         [
             Event(HistoryEventKind.Created, 1, "a-lock-0000000000"), Event(HistoryEventKind.Created, 1, Twin),
             Event(HistoryEventKind.Created, 2, "b__lock__0000000002"), Event(HistoryEventKind.Deleted, 3, "a-lock-0000000000"),
         ]);
         Assert.Equal(["/q/a-lock-0000000000", "/q/b__lock__0000000002"], holders.Select(static holder => holder.Znode));
-        Assert.Empty(LockHolders.Of("/q", [Event(HistoryEventKind.Created, 1, Twin)]));
+        Assert.Empty(HoldersOf("/q", [Event(HistoryEventKind.Created, 1, Twin)]));
     }
 
     [Fact]
     public void The_creator_of_a_single_ephemeral_znode_is_reported_as_the_leader()
     {
-        var holders = LockHolders.Of("/q/controller",
+        var holders = HoldersOf("/q/controller",
         [
             Event(HistoryEventKind.Created, 1, "controller"), Event(HistoryEventKind.DataSet, 2, "controller"),
             Event(HistoryEventKind.Deleted, 3, "controller"), Event(HistoryEventKind.Created, 4, "controller"),
@@ -48,11 +48,22 @@ public sealed class LockHoldersTests
     }
 
     [Fact]
-    public void Group_membership_znodes_and_persistent_znodes_are_not_lock_holders() => Assert.Empty(LockHolders.Of("/q",
+    public void Group_membership_znodes_and_persistent_znodes_are_not_lock_holders() => Assert.Empty(HoldersOf("/q",
     [
         Event(HistoryEventKind.Created, 1, "1"), Event(HistoryEventKind.Created, 2, "host,16020,1766742579123"),
         Event(HistoryEventKind.Created, 3, "qn-0000000000") with { Owner = SessionId.None },
     ]));
+
+    private static List<LockHolder> HoldersOf(string queue, List<HistoryEvent> events)
+    {
+        var history = new ZnodeHistory(queue);
+        events.ForEach(history.Add);
+        if (history.Layout is not { } layout)
+            return [];
+        var holders = new LockHolders(queue, layout);
+        var ended = events.ConvertAll(holders.Add);
+        return [.. ended.Append(holders.Current).OfType<LockHolder>()];
+    }
 
     private static HistoryEvent Event(HistoryEventKind kind, long zxid, string name) =>
         new(kind, new(zxid), new(zxid), $"/q/{name}", new(1), new(1), default, []);

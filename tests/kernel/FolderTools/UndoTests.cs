@@ -104,7 +104,7 @@ public sealed class UndoTests
         Assert.Equal(first, BackupAt(world, first).Summary!.Zxid);
         Assert.Equal(wanted, BackupAt(world, wanted).Summary!.Zxid);
         var history = Inspect(world, new(new ZnodeHistory("/early"))).History!;
-        Assert.Equal(HistoryEventKind.Present, Assert.Single(history.Events).Kind);
+        Assert.Equal(HistoryEventKind.Present, Assert.Single(history.Events!).Kind);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class UndoTests
         world.Client().Create("/before").Create("/a").Create("/a/child").Create("/after").SendAll();
         var history = new ZnodeHistory("/a");
         history.Begin(world.Server.Machine);
-        Assert.Equal(["/a", "/a/child"], history.Events.Select(static present => present.Path));
+        Assert.Equal(["/a", "/a/child"], history.Events!.Select(static present => present.Path));
     }
 
     [Theory]
@@ -182,7 +182,7 @@ public sealed class UndoTests
     }
 
     private static List<Zxid> HistoryOf(SoloWorld world) =>
-        Inspect(world, new(new ZnodeHistory("/"))).History!.Events.ConvertAll(static change => change.Zxid);
+        Inspect(world, new(new ZnodeHistory("/"))).History!.Events!.ConvertAll(static change => change.Zxid);
 
     private static BackupReader BackupAt(SoloWorld world, Zxid zxid) => OfflineBackup(world, new(zxid));
 
