@@ -28,7 +28,7 @@ internal static class ClientErrors
         ErrorCode.BadArguments => new(error, op, path, $"{Describe(op, path)} was rejected: an argument is invalid (BadArguments)."),
         ErrorCode.MarshallingError =>
             new(error, op, path, $"{Describe(op, path)} was rejected: the server does not recognize this request, "
-                + "or it is larger than the leader's jute.maxbuffer (MarshallingError)."),
+                + "or it exceeds the leader's jute.maxbuffer or quorate.maxMultiOperations (MarshallingError)."),
         ErrorCode.SystemError or ErrorCode.DataInconsistency or ErrorCode.OperationTimeout when Operations.Changes(op) =>
             new UnknownOutcomeException(error, op, path, $"The server failed during {Describe(op, path)} ({error})"),
         _ => new(error, op, path, $"{Describe(op, path)} failed: {error}."),

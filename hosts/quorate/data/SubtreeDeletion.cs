@@ -4,18 +4,22 @@ namespace Quorate.Cli.Data;
 /// <remarks>
 /// A small subtree is deleted in one transaction. A large subtree needs several, so a dry run first checks that the server would accept
 /// them all. After that, only another client or a failure can stop the deletion halfway. A huge subtree is read, checked and deleted in
-/// portions, because its names would fit neither in one reply nor in the memory left on a full server's host.
+/// portions, because its names would fit neither in one reply nor in the memory left on a full server's host. The client
+/// cannot ask for the server's limits, so it halves its transactions while the server rejects them as too large.
 /// </remarks>
 internal sealed class SubtreeDeletion(QuorateSession client, string root, int version, DataOutput output, CancellationToken cancel)
 {
-    private const int DeletesPerTransaction = 500;
-    private const int PathBytesPerTransaction = 256 << 10;
-    private const int RequestsAtOnce = 256;
+    private const int DeletesAtOnce = 500;
+    private const int PathBytesAtOnce = 256 << 10;
     private const int DeletesPerProgressLine = 10_000;
 
     /// <summary>The maximum number of attempts when other clients concurrently modify the subtree.</summary>
     private const int AttemptsMax = 10;
 
+    /// <summary>The last version that a znode reaches, after 2³² − 2 writes.</summary>
+    private const int LastVersion = -2;
+
+    private int _deletesPerTransaction = DeletesAtOnce;
     private int _deleted;
 
     /// <summary>Deletes the subtree, and returns the number of deleted znodes.</summary>
@@ -44,59 +48,23 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
     /// <summary>Reads and deletes the next portion. Returns whether the whole subtree is now deleted.</summary>
     private async Task<bool> DeletePortion()
     {
-        var portion = new Portion();
-        var isComplete = await ReadLeavesFirst(root, portion);
+        var portion = new SubtreePortion(client, cancel);
+        await portion.Read(root);
         var batches = Batches(portion.Paths).ToList();
-        if (batches.Count > 1 || !isComplete)
-            await CheckVersionAndPermissions([.. portion.Paths, root]);
-        var left = isComplete ? portion.Paths.Count : 1 + await client.CountDescendantsAsync(root, cancel);
-        await CommitAll(batches, total: _deleted + left);
-        return isComplete;
-    }
-
-    /// <summary>
-    /// Adds the given znode's descendants to <paramref name="portion"/>, followed by the znode itself. Returns false if only some of them
-    /// could be added, so another portion is needed.
-    /// </summary>
-    private async Task<bool> ReadLeavesFirst(string path, Portion portion)
-    {
-        ZnodeChildren children;
-        try
-        {
-            children = await client.GetFirstChildrenAsync(path, cancel);
-        }
-        catch (NoNodeException) when (path != root)
-        {
-            return true;   // Another client deleted this znode after its parent was listed.
-        }
-        foreach (var some in children.Names.Reverse().Select(name => $"{path}/{name}").Chunk(RequestsAtOnce))
-        {
-            if (portion.IsFull)
-                return false;
-            var stats = await Task.WhenAll(some.Select(child => client.ExistsAsync(child, cancel).AsTask()));
-            foreach (var (child, stat) in some.Zip(stats))
-            {
-                if (stat is { NumChildren: 0 })
-                    portion.Add(child);
-                else if (!await ReadLeavesFirst(child, portion))
-                    return false;
-            }
-        }
-        if (children.Names.Count < children.Stat.NumChildren)
-            return false;
-        portion.Add(path);
-        return true;
-    }
-
-    private async Task CommitAll(List<List<string>> batches, int total)
-    {
+        var total = _deleted + (portion.IsComplete ? portion.Paths.Count : 1 + await client.CountDescendantsAsync(root, cancel));
+        var isAtomic = portion.IsComplete && batches is [var only] && only.Count <= _deletesPerTransaction;
+        if (isAtomic && await Commit(portion.Paths) is [])
+            return true;
+        await CheckVersionAndPermissions([.. portion.Paths, root]);
         foreach (var batch in batches)
         {
             var linesBefore = _deleted / DeletesPerProgressLine;
-            await Commit(batch);
+            for (var left = batch; left.Count > 0;)
+                left = await Commit(left);
             if (_deleted / DeletesPerProgressLine > linesBefore && _deleted < total)
                 await Console.Error.WriteLineAsync($"Deleted {_deleted} of {total} znodes.");
         }
+        return portion.IsComplete;
     }
 
     private static IEnumerable<List<string>> Batches(List<string> paths)
@@ -107,7 +75,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         {
             batch.Add(path);
             bytes += Encoding.UTF8.GetByteCount(path);
-            if (batch.Count < DeletesPerTransaction && bytes < PathBytesPerTransaction)
+            if (batch.Count < DeletesAtOnce && bytes < PathBytesAtOnce)
                 continue;
             yield return batch;
             batch = [];
@@ -121,7 +89,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
     private async Task CheckVersionAndPermissions(List<string> paths)
     {
         var trials = Enumerable.Reverse(paths).DistinctBy(static path => path[..path.LastIndexOf('/')]);
-        foreach (var some in trials.Chunk(RequestsAtOnce))
+        foreach (var some in trials.Chunk(SubtreePortion.RequestsAtOnce))
         {
             // Await the dry runs in order, so that the error names the rejected znode closest to the root. Task.WhenAll would throw
             // whichever error happened to arrive first.
@@ -144,48 +112,92 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         {
             // The server checks ACLs before it reports NotEmpty or NoNode, so these errors mean that the delete is permitted.
         }
+        catch (QuorateException e) when (e.Code is ErrorCode.MarshallingError && VersionOf(path) == QuorateSession.AnyVersion)
+        {
+            await CheckSingleDelete(path);
+        }
     }
 
-    private async Task Commit(List<string> batch)
+    /// <summary>The dry run for a server that allows only one operation per transaction. The server checks ACLs before versions.</summary>
+    private async Task CheckSingleDelete(string path)
+    {
+        try
+        {
+            await client.DeleteAsync(path, LastVersion, cancel);
+        }
+        catch (QuorateException e) when (e.Code is ErrorCode.BadVersion or ErrorCode.NoNode)
+        {
+            // The delete is permitted.
+        }
+    }
+
+    /// <summary>
+    /// Deletes a batch in as many concurrent transactions as the server's limits require. Returns the paths that must be sent again in
+    /// smaller transactions.
+    /// </summary>
+    private async Task<List<string>> Commit(List<string> batch)
+    {
+        var before = output.Changes;
+        var transactions = batch.Chunk(_deletesPerTransaction).ToArray();
+        output.Changes = transactions.Length == 1
+            ? $"deleted either {_deleted} or {_deleted + batch.Count} znodes in {root}"
+            : $"deleted between {_deleted} and {_deleted + batch.Count} znodes in {root}";
+        var errors = await Task.WhenAll(transactions.Select(TryCommit));
+        if (Array.Find(errors, static error => error is UnknownOutcomeException) is { } unknown)
+            throw unknown;
+        List<string> left = [.. transactions.Where((_, i) => errors[i] is not null).SelectMany(static paths => paths)];
+        _deleted += batch.Count - left.Count;
+        output.Changes = left.Count == batch.Count ? before : $"deleted {ReportRows.Count(_deleted, "znode")} in {root}";
+        var failed = Array.FindIndex(errors, static error => error is not null);
+        if (failed < 0)
+            return left;
+        var mayBeTooLarge = errors[failed] is { Code: ErrorCode.MarshallingError } or ConnectionLossException { IsTimeout: false };
+        if (!mayBeTooLarge || _deletesPerTransaction == 1)
+            throw errors[failed]!;
+        _deletesPerTransaction = Math.Max(1, transactions[failed].Length / 2);
+        return left;
+    }
+
+    /// <summary>Returns the error; null if the znodes were deleted.</summary>
+    private async Task<QuorateException?> TryCommit(string[] paths)
     {
         var transaction = client.Transaction();
         if (version != QuorateSession.AnyVersion)
             transaction.Check(root, version);
-        foreach (var path in batch)
+        foreach (var path in paths)
             transaction.Delete(path, VersionOf(path));
-
-        var before = output.Changes;
-        output.Changes = $"deleted either {_deleted} or {_deleted + batch.Count} znodes in {root}";
         try
         {
             await transaction.CommitAsync(cancel);
+            return null;
         }
-        catch (QuorateException e) when (e is not UnknownOutcomeException)
+        catch (UnknownOutcomeException lost) when (lost is { Code: ErrorCode.ConnectionLoss, IsTimeout: false })
         {
-            output.Changes = before;
-            throw;
+            return await FindOutcome(paths[0], lost);
         }
-        _deleted += batch.Count;
-        output.Changes = $"deleted {ReportRows.Count(_deleted, "znode")} in {root}";
+        catch (QuorateException error)
+        {
+            return error;
+        }
+    }
+
+    /// <summary>
+    /// Finds out whether a transaction was applied before the connection closed, which is also how a server rejects a request that exceeds
+    /// jute.maxbuffer.
+    /// </summary>
+    private async Task<QuorateException?> FindOutcome(string path, UnknownOutcomeException lost)
+    {
+        try
+        {
+            await client.SyncAsync(cancel);
+            return await client.ExistsAsync(path, cancel) is null ? null : new ConnectionLossException(
+                OpCode.Delete, path, $"The server closed the connection instead of deleting {path}. Check its log, and jute.maxbuffer.");
+        }
+        catch (QuorateException)
+        {
+            return lost;
+        }
     }
 
     private int VersionOf(string path) => path == root ? version : QuorateSession.AnyVersion;
-
-    /// <summary>The paths to delete next, each after its descendants.</summary>
-    private sealed class Portion
-    {
-        private const int PathsMax = 100_000, CharactersMax = 8 << 20;
-
-        private long _characters;
-
-        public List<string> Paths { get; } = [];
-
-        public bool IsFull => Paths.Count >= PathsMax || _characters >= CharactersMax;
-
-        public void Add(string path)
-        {
-            Paths.Add(path);
-            _characters += path.Length;
-        }
-    }
 }

@@ -1,5 +1,8 @@
 using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Text;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;
 
@@ -10,8 +13,8 @@ namespace Quorate.Cli.NameServer;
 /// It is not an open resolver: the only external host names that it looks up are those registered by service instances, never names taken
 /// from a query.
 /// </remarks>
-/// <param name="find">Looks up the labels before .quorate.</param>
-internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumerable<DnsTarget> Targets)>> find)
+/// <param name="find">Looks up the labels before .quorate. It returns the same list for as long as the targets are the same.</param>
+internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IReadOnlyList<DnsTarget> Targets)>> find)
 {
     /// <summary>
     /// The maximum size of a UDP response, for clients that advertise it with EDNS. It matches HAProxy's limit, because HAProxy does not
@@ -48,6 +51,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     private const int WeightUnit = 256;
 
     private readonly HostAddresses _hosts = new();
+    private readonly ConditionalWeakTable<IReadOnlyList<DnsTarget>, ResolvedTargets> _resolved = [];
 
     /// <summary>Returns the response; null if the message must be ignored.</summary>
     public async Task<DnsRawPackage?> Respond(byte[] bytes, bool isDatagram)
@@ -65,15 +69,18 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             Questions = query?.Questions ?? [],
             EDnsOptions = query?.EDnsOptions is null ? null : new(DatagramMax),
         };
+        int accepted = query?.EDnsOptions?.UdpPayloadSize ?? 0;
+        var lengthMax = isDatagram ? Math.Clamp(accepted, DatagramMin, DatagramMax) : ushort.MaxValue;
+        // One record more than can fit makes Fit mark the response as truncated.
+        var recordsMax = (lengthMax / RecordLengthMin) + 1;
         response.ReturnCode = query switch
         {
             _ when response.OperationCode != OperationCode.Query => ReturnCode.NotImplemented,
             null => ReturnCode.FormatError,
             { EDnsOptions.Version: > 0 } => ReturnCode.BadVersion,
-            _ => await Answer(query.Questions[0], response),
+            _ => await Answer(query.Questions[0], response, recordsMax),
         };
-        int accepted = query?.EDnsOptions?.UdpPayloadSize ?? 0;
-        return Fit(response, isDatagram ? Math.Clamp(accepted, DatagramMin, DatagramMax) : ushort.MaxValue);
+        return Fit(response, lengthMax);
     }
 
     /// <summary>Parses a query with exactly one question. Returns null for anything else.</summary>
@@ -143,7 +150,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         throw new FormatException("A name or a label is too long.");
     }
 
-    private async Task<ReturnCode> Answer(DnsQuestion question, DnsMessage response)
+    private async Task<ReturnCode> Answer(DnsQuestion question, DnsMessage response, int recordsMax)
     {
         var name = question.Name;
         var type = question.RecordType;
@@ -154,58 +161,69 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         if (code == ReturnCode.ServerFailure)
             return code;
 
-        // Shuffle to spread load: most clients use the first record, and truncation keeps only the first ones.
-        var targets = await Task.WhenAll(found.Shuffle()
-            .Where(static target => AddressOf(target.Host) is not null || DnsZone.IsName(target.Host.TrimEnd('.')))
-            .Select(Resolve));
-        var addresses = targets.SelectMany(static target => target.Addresses).Distinct();
+        var targets = await Resolve(found);
         var soa = new SoaRecord(DnsZone.Origin, Ttl, DnsZone.Origin, DnsZone.Origin, serialNumber: 1, 3600, 600, 86400, Ttl);
+        var addresses = type switch
+        {
+            RecordType.A => targets.IPv4,
+            RecordType.Aaaa => targets.IPv6,
+            RecordType.Any => targets.Addresses,
+            _ => [],
+        };
         if (type == RecordType.Srv)
-            AddSrvRecords(name, targets, response);
-        else if (type is RecordType.A or RecordType.Aaaa && targets.Length > 0 && !addresses.Any())
-            response.AnswerRecords.Add(new CNameRecord(name, Ttl, targets[0].Name));
+            AddSrvRecords(name, Sample(targets.Endpoints, recordsMax), targets.WeightMax, response);
+        else if (type is RecordType.A or RecordType.Aaaa && targets is { Addresses: [], Unresolved: [_, ..] })
+            response.AnswerRecords.Add(new CNameRecord(name, Ttl, Sample(targets.Unresolved, 1)[0].Name));
         else if (type == RecordType.Soa && name.LabelCount == 1)
             response.AnswerRecords.Add(soa);
         else
-            response.AnswerRecords.AddRange(addresses.Select(address => RecordOf(name, address))
-                .Where(record => record.RecordType == type || type == RecordType.Any));
+            response.AnswerRecords.AddRange(Sample(addresses, recordsMax).Select(address => RecordOf(name, address)));
         if (response.AnswerRecords.Count == 0)
             response.AuthorityRecords.Add(soa);
         response.IsAuthoritiveAnswer = true;
         return code;
     }
 
-    private async Task<ResolvedTarget> Resolve(DnsTarget target)
+    private async Task<ResolvedTargets> Resolve(IReadOnlyList<DnsTarget> targets)
     {
-        IPAddress[] addresses = AddressOf(target.Host) is { } literal ? [literal] : await _hosts.Of(target.Host);
-        // An instance's SRV record uses only the first of its addresses. Sort them, so that IPv4 is preferred and every query picks the
-        // same address.
-        var ordered = addresses.OrderBy(static it => it.AddressFamily).ThenBy(static it => it.ToString(), StringComparer.Ordinal).ToArray();
-        // Give the SRV target a synthetic name under .quorate that encodes its IP address. Clients look up SRV targets on this same server,
-        // which would refuse the instance's real host name.
-        var name = ordered is [var first, ..] ? DnsZone.NameOf(first) : NameOf(target.Host);
-        return new(name, ordered, target.Port, target.Weight);
+        if (_resolved.TryGetValue(targets, out var known) && !known.IsStale)
+            return known;
+        var resolved = await ResolvedTargets.Of(targets, _hosts);
+        _resolved.AddOrUpdate(targets, resolved);
+        return resolved;
     }
 
-    private static void AddSrvRecords(DomainName name, ResolvedTarget[] targets, DnsMessage response)
+    /// <summary>
+    /// Returns up to <paramref name="count"/> random items in random order, to spread load: most clients use the first record. Unlike
+    /// LINQ's Shuffle, it does not visit the other items.
+    /// </summary>
+    private static T[] Sample<T>(List<T> items, int count)
     {
-        var listed = targets.Where(static target => target.Port >= 0).DistinctBy(static target => (target.Name, target.Port)).ToList();
-        if (listed.Count == 0)
-            return;
-        var scale = Math.Min(WeightUnit, (double)ushort.MaxValue / listed.Max(static target => target.Weight));
-        foreach (var target in listed)
+        // A Fisher-Yates shuffle that stops early, and records only the positions that it has swapped.
+        Dictionary<int, int> swapped = [];
+        var sample = new T[Math.Min(count, items.Count)];
+        for (var i = 0; i < sample.Length; i++)
         {
-            var weight = (ushort)Math.Round(target.Weight * scale);
-            response.AnswerRecords.Add(new SrvRecord(name, Ttl, priority: 1, weight, (ushort)target.Port, target.Name));
+            var drawn = Random.Shared.Next(i, items.Count);
+            sample[i] = items[swapped.GetValueOrDefault(drawn, drawn)];
+            swapped[drawn] = swapped.GetValueOrDefault(i, i);
         }
-        foreach (var host in listed.DistinctBy(static target => target.Name))
-            response.AdditionalRecords.AddRange(host.Addresses.Take(1).Select(address => RecordOf(host.Name, address)));
+        return sample;
     }
 
-    private static IPAddress? AddressOf(string host) =>
-        !IPAddress.TryParse(host, out var address) ? null : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-
-    private static DomainName NameOf(string host) => new(host.TrimEnd('.').Split('.'));
+    private static void AddSrvRecords(DomainName name, ResolvedTarget[] targets, int weightMax, DnsMessage response)
+    {
+        var scale = Math.Min(WeightUnit, (double)ushort.MaxValue / weightMax);
+        HashSet<IPAddress> added = [];
+        foreach (var target in targets)
+        {
+            var host = target.Name;
+            var weight = (ushort)Math.Round(target.Weight * scale);
+            response.AnswerRecords.Add(new SrvRecord(name, Ttl, priority: 1, weight, (ushort)target.Port, host));
+            if (target.Address is { } address && added.Add(address))
+                response.AdditionalRecords.Add(RecordOf(host, address));
+        }
+    }
 
     private static DnsRecordBase RecordOf(DomainName name, IPAddress address) =>
         address.AddressFamily == AddressFamily.InterNetwork ? new ARecord(name, Ttl, address) : new AaaaRecord(name, Ttl, address);
@@ -235,6 +253,4 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     // connection limit, and it replies to DNS responses as if they were queries.
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern DnsRawPackage Encode(DnsMessageBase message);
-
-    private sealed record ResolvedTarget(DomainName Name, IPAddress[] Addresses, int Port, int Weight);
 }

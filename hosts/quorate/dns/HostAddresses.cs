@@ -1,3 +1,7 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+
 namespace Quorate.Cli.NameServer;
 
 /// <summary>Resolves the host names that service instances have registered, using the system resolver, and caches the addresses.</summary>
@@ -18,13 +22,15 @@ internal sealed class HostAddresses
     private long _sweptAt = Stopwatch.GetTimestamp();
 
     /// <summary>Returns the addresses of a host name; none if it has none, or if no name server has answered yet.</summary>
-    public async Task<IPAddress[]> Of(string host)
+    /// <returns>The addresses, and the <see cref="Stopwatch"/> timestamp until which they stay the same.</returns>
+    public async Task<(IPAddress[] Addresses, long ValidUntil)> Of(string host)
     {
         var lookup = Refresh(host);
         var left = LookupTimeout - lookup.Age;
         if (left > TimeSpan.Zero)
             await ((Task)lookup.Answer.WaitAsync(left)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return lookup.Known;
+        var validUntil = lookup.Answer.IsCompleted ? lookup.BeganAt + (long)(RefreshInterval.TotalSeconds * Stopwatch.Frequency) : 0;
+        return (lookup.Known, validUntil);
     }
 
     private Lookup Refresh(string host)

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Quorate.Cli.NameServer;
 
 /// <summary>

@@ -67,10 +67,7 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     [Fact(Timeout = 300_000)]
     public async Task Recursive_delete_removes_a_znode_with_too_many_children_to_list_and_prints_progress()
     {
-        await _client.DisposeAsync();
-        await _server.Kill();
-        _server.Configure("quorate.maxListBytes", "20000");
-        await Start();
+        await Restart("quorate.maxListBytes", "20000");
         await CreateChildren("/app/leak", 10_600);
         await Assert.ThrowsAnyAsync<QuorateException>(async () => await _client.GetChildrenAsync("/app/leak", Cancel));
 
@@ -80,25 +77,41 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
     }
 
-    /// <summary>
-    /// The delete is made to fail partway. Its first transaction holds long paths, so few operations fit and it succeeds. The second holds
-    /// many short paths and exceeds <c>quorate.maxMultiOperations</c>.
-    /// </summary>
+    [Theory(Timeout = 300_000)]
+    [InlineData("quorate.maxMultiOperations", "100", "delete -r /app --version 0")]
+    [InlineData("quorate.maxMultiOperations", "1", "delete -r /app")]
+    [InlineData("jute.maxbuffer", "4096", "delete -r /app")]
+    public async Task Recursive_delete_keeps_within_the_limits_of_the_server(string key, string value, string line)
+    {
+        await CreateChildren("/app/short", Many);
+        await CreateChildren("/small/open", 300);
+        await _client.EnsureExistsAsync("/small/closed/child", TestContext.Current.CancellationToken);
+        Assert.Equal(0, (await Run("acl /small/closed world:anyone:r")).Code);
+        await Restart(key, value);
+        await AssertRefused("delete -r /small", "/small/closed/child is not permitted");
+        var (code, output, errors) = await Run(line);
+        Assert.True(code == 0, errors);
+        Assert.Equal($"Deleted {Many + 2} znodes.\n", output);
+        Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
+    }
+
+    /// <summary>The protected znode is in the middle of a long list, so the dry run of the first portion does not reach it.</summary>
     [Fact(Timeout = 300_000)]
     public async Task A_delete_that_stops_halfway_says_how_many_znodes_it_has_deleted()
     {
-        await _client.DisposeAsync();
-        await _server.Kill();
-        _server.Configure("quorate.maxMultiOperations", "300");
-        await Start();
-        await _client.EnsureExistsAsync("/app", TestContext.Current.CancellationToken);
         await CreateChildren("/app", Many);
-        await CreateChildren($"/app/{new string('x', 3000)}", 100);
+        await _client.EnsureExistsAsync("/app/closed/child", TestContext.Current.CancellationToken);
+        Assert.Equal(0, (await Run("acl /app/closed world:anyone:r")).Code);
+        var creating = _client.Transaction();
+        for (var number = 0; number < Many; number++)
+            creating.Create($"/app/later{number}");
+        await creating.CommitAsync(Cancel);
+        await Restart("quorate.maxListBytes", "2000");
 
-        var before = await AllZnodes();
+        var before = await _client.CountDescendantsAsync("/app", Cancel);
         var (code, _, errors) = await Run("delete -r /app");
-        var deleted = before.Count - (await AllZnodes()).Count;
-        Assert.InRange(deleted, 2, 100);
+        var deleted = before - await _client.CountDescendantsAsync("/app", Cancel);
+        Assert.InRange(deleted, 2, Many);
         Assert.EndsWith($"Before it stopped, the command deleted {deleted} znodes in /app.\n", errors, StringComparison.Ordinal);
         Assert.Equal(2, code);
     }
@@ -115,6 +128,14 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         await _server.Start(Cancel);
         _client = await QuorateSession.ConnectAsync(
             new QuorateOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, Cancel);
+    }
+
+    private async Task Restart(string key, string value)
+    {
+        await _client.DisposeAsync();
+        await _server.Kill();
+        _server.Configure(key, value);
+        await Start();
     }
 
     private async Task AssertRefused(string line, string reason)
