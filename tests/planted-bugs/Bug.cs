@@ -770,6 +770,9 @@ internal enum Bug
     [Planted("The .NET client", 3, "A contender takes the previous znode of its own session for its only predecessor, across others.")]
     LocalQueueSkipsStranger,
 
+    [Planted("The .NET client", 3, "A contender whose first znode was deleted keeps its twin, for which kazoo waits.")]
+    TwinLeftBehind,
+
     [Planted("Recipes", 3, "A semaphore's waiter watches only its nearest predecessor, and sleeps although a permit is free.")]
     WaiterMissesFreePermit,
 

@@ -10,7 +10,7 @@ internal sealed class RecipeRequest : ClientOperation
         Run = run;
         Ticket = ticket;
         Op = op;
-        _joinsQueue = !run.HasEnded && Operations.Changes(op);
+        _joinsQueue = !run.HasEnded && Operations.Changes(op) && op != OpCode.Delete;
         if (op == OpCode.GetData)
             WatchedPath = new JuteReader(record).NonNull().ToArray();
     }

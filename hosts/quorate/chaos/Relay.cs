@@ -323,7 +323,7 @@ internal sealed class Relay : IAsyncDisposable
             // Measure server latency only on a connection that was not partitioned, where the delay cannot come from an injected fault.
             if (Session is not null)
                 relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
-            var (reply, translated) = relay._chroot.Leave(frame, request.Op);
+            var (reply, translated) = relay._chroot.Leave(frame, request.WireOp);
             if (request.Op == OpCode.CloseSession)
                 relay._sessions.Remove(_session);
             else if (request.Op == OpCode.RemoveWatches)

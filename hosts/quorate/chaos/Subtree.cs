@@ -1,3 +1,5 @@
+using Quorate.Kernel.Recipes;
+
 namespace Quorate.Cli.Chaos;
 
 /// <summary>The znode subtree in which one run is isolated, and a session that inspects it directly, bypassing the relays.</summary>
@@ -53,7 +55,7 @@ internal sealed class Subtree(QuorateSession client, string root) : IAsyncDispos
             {
                 var stats = await Task.WhenAll(names.Select(name => client.ExistsAsync($"{root}{parent}/{name}").AsTask()));
                 foreach (var (name, stat) in names.Zip(stats))
-                    if (stat is { } existing && existing.EphemeralOwner != SessionId.None)
+                    if (stat is { } existing && existing.EphemeralOwner != SessionId.None && !LockTwin.IsTwin(name))
                         found.Add(($"{parent}/{name}", existing));
             }
         return found;

@@ -22,9 +22,25 @@ internal static class JobCommands
 
     private delegate ValueTask<Lease?> Acquire(QuorateSession client, string path, TimeSpan timeout, CancellationToken cancel);
 
-    public static Command Lock() => Command(
-        "lock", "Runs a program once while holding a lock, in request order. Exits with code 125 if the lock is lost.", canRestart: false,
-        static _ => async (client, path, timeout, cancel) => await client.Lock(path).TryAcquireAsync(timeout, cancel));
+    public static Command Lock()
+    {
+        var layout = new Option<LeaseLayout>("--layout")
+        {
+            Description = "How the znodes are named. Automatic excludes both Curator's and kazoo's lock.",
+            DefaultValueFactory = static _ => LeaseLayout.Automatic,
+        };
+        layout.Validators.Add(static result =>
+        {
+            if (result.Tokens is [{ Value: var text }] && !Enum.GetNames<LeaseLayout>().Contains(text, StringComparer.OrdinalIgnoreCase))
+                result.AddError($"--layout {text} is not allowed: expected Automatic, Curator or Kazoo.");
+        });
+        var command = Command(
+            "lock", "Runs a program once while holding a lock, in request order. Exits with code 125 if the lock is lost.",
+            canRestart: false, parsed => async (client, path, timeout, cancel) =>
+                await client.Lock(path, new() { Layout = parsed.GetValue(layout) }).TryAcquireAsync(timeout, cancel));
+        command.Add(layout);
+        return command;
+    }
 
     public static Command Elect()
     {

@@ -19,7 +19,10 @@ internal sealed partial class Contender
         if (_ownName is not null)
             Invariant.Holds(Name.StartsWith(_prefix) && !_isCreateUnknown);
         if (_deleting != 0)
-            Invariant.Holds(_phase == Phase.Releasing && _ownName is not null);
+            Invariant.Holds(_leftover is not null || (_phase == Phase.Releasing && _ownName is not null));
+        if (_leftover is not null)
+            Invariant.Holds(_ownName is null && _creating == 0 && !_isCreateUnknown);
+        Invariant.Holds(_twinName is not null == (HasTwin && _ownName is not null));
         if (_isOverloaded)
             Invariant.Holds(DueAt(Instant.Never) <= _pausesUntil);
 
@@ -35,7 +38,7 @@ internal sealed partial class Contender
     {
         Invariant.Holds(_ownName is null && !_isWatched && !_isListed && !_wasFenced && _isQueueStale);
         Invariant.Holds(_verifying == 0 && _listing == 0 && _predecessors.Count == 0);
-        Invariant.Holds(_isOverloaded || _creating != 0 || _searching != 0);
+        Invariant.Holds(_isOverloaded || _creating != 0 || _searching != 0 || _deleting != 0);
         Invariant.Holds(DueAt(Instant.Never) <= GivesUpAt);
     }
 

@@ -8,28 +8,34 @@ internal sealed partial class Contender
     private ReadOnlySpan<byte> Acl => _settings.Acl.IsEmpty ? AclList.Open : _settings.Acl.Span;
 
     /// <summary>
-    /// Creates a unique znode name prefix: a random id followed by the lock mode's marker. The server appends the sequence number.
+    /// Chooses unique znode name prefixes: a random id followed by the lock mode's marker. The server appends the sequence number.
     /// </summary>
-    private byte[] NewPrefix()
+    private void ChoosePrefixes()
     {
         Span<byte> identity = stackalloc byte[IdentityBytes];
         _random.Fill(identity);
-        var isCurator = _settings.LockMode.Layout == LeaseLayout.Curator;
+        var isCurator = _settings.LockMode.Layout != LeaseLayout.Kazoo;
         var text = Convert.ToHexStringLower(identity);
         if (isCurator)
             text = $"_c_{text[..8]}-{text[8..12]}-{text[12..16]}-{text[16..20]}-{text[20..]}-";
-        var prefix = new byte[text.Length + _settings.LockMode.Marker.Length];
-        System.Text.Encoding.ASCII.GetBytes(text, prefix);
-        _settings.LockMode.Marker.CopyTo(prefix.AsSpan(text.Length));
-        return prefix;
+        _prefix = new byte[text.Length + _settings.LockMode.Marker.Length];
+        System.Text.Encoding.ASCII.GetBytes(text, _prefix);
+        _settings.LockMode.Marker.CopyTo(_prefix.AsSpan(text.Length));
+        if (HasTwin)
+            _twinPrefix = LockTwin.Prefix(identity);
     }
 
     private void Create(RecipeEffects effects)
     {
         Invariant.Holds(_ownName is null && _creating == 0);
+        _creating = HasTwin ? RequestPairCreate(effects) : RequestCreate(effects);
+    }
+
+    private ulong RequestCreate(RecipeEffects effects)
+    {
         var start = effects.Writer.Position;
         RequestRecord.Create(effects.Writer, PathOf(_prefix), _settings.Data.Span, Acl, ZnodeKind.EphemeralSequential);
-        _creating = Request(OpCode.Create, effects, start);
+        return Request(OpCode.Create, effects, start);
     }
 
     /// <summary>Creates the queue's path and missing ancestors as containers, which are deleted when they become empty.</summary>
@@ -116,9 +122,14 @@ internal sealed partial class Contender
     private void Delete(RecipeEffects effects)
     {
         Invariant.Holds(_phase == Phase.Releasing && _ownName is not null);
+        _deleting = HasTwin ? RequestPairDelete(effects) : RequestDelete(_ownName, effects);
+    }
+
+    private ulong RequestDelete(ReadOnlySpan<byte> name, RecipeEffects effects)
+    {
         var start = effects.Writer.Position;
-        RequestRecord.Versioned(effects.Writer, PathOf(_ownName), version: -1);
-        _deleting = Request(OpCode.Delete, effects, start);
+        RequestRecord.Versioned(effects.Writer, PathOf(name), version: -1);
+        return Request(OpCode.Delete, effects, start);
     }
 
     /// <summary>

@@ -31,7 +31,7 @@ internal sealed partial class Contender
     private readonly SeededRandom _random;
     private readonly Predecessors _predecessors;
     private Phase _phase;
-    private byte[] _prefix;              // a unique name prefix, used to find the znode if the create reply is lost
+    private byte[] _prefix = [];         // a unique name prefix, used to find the znode if the create reply is lost
     private byte[]? _ownName;            // the name of the contender's znode; null while no znode is known
     private bool _isCreateUnknown;       // a create reply was lost, so the znode may or may not exist
     private bool _needsSync;             // a sync must precede the next search for a znode whose create reply was lost
@@ -71,7 +71,7 @@ internal sealed partial class Contender
         _settings = settings;
         _random = new(seed);
         _predecessors = new(settings.LockMode);
-        _prefix = NewPrefix();
+        ChoosePrefixes();
     }
 
     /// <summary>The fencing token, available once the lock is acquired.</summary>
@@ -197,7 +197,7 @@ internal sealed partial class Contender
             return;
         switch (_phase)
         {
-            case Phase.Joining when _creating == 0 && _searching == 0:
+            case Phase.Joining when _creating == 0 && _searching == 0 && _deleting == 0:
                 Join(effects);
                 break;
             case Phase.Waiting:
@@ -222,6 +222,8 @@ internal sealed partial class Contender
         // for itself forever (incident S-45).
         if (_isCreateUnknown)
             Search(effects);
+        else if (_leftover is not null)
+            _deleting = RequestDelete(_leftover, effects);
         else
             Create(effects);
     }
@@ -291,6 +293,8 @@ internal sealed partial class Contender
         Invariant.Holds(_creating == 0 && _deleting == 0);
         if (_ownName is not null)
             Delete(effects);
+        else if (_leftover is not null)
+            _deleting = RequestDelete(_leftover, effects);
         else if (_isCreateUnknown)
             Search(effects);
         else
@@ -333,7 +337,8 @@ internal sealed partial class Contender
     private void OwnZnodeGone(RecipeEffects effects)
     {
         LocalQueue.Leaves(_ownName);
-        _ownName = null;
+        _leftover = _twinName;
+        _ownName = _twinName = null;
         _isWatched = _isListed = _wasFenced = false;
         _isQueueStale = true;
         _verifying = _listing = 0;
@@ -343,7 +348,7 @@ internal sealed partial class Contender
         else
         {
             _phase = Phase.Joining;
-            _prefix = NewPrefix();
+            ChoosePrefixes();
         }
     }
 }

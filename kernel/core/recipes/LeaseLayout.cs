@@ -9,4 +9,9 @@ public enum LeaseLayout : byte
     Curator,
     /// <summary>The naming scheme used by kazoo's Election, Lock, ReadLock and WriteLock: <c>UUID__lock__0000000000</c>.</summary>
     Kazoo,
+    /// <summary>
+    /// Curator's naming scheme. An exclusive lock also creates a second znode, <c>twin_ID__lock__0000000001</c>, so that it excludes both
+    /// Curator's InterProcessMutex and kazoo's Lock.
+    /// </summary>
+    Automatic,
 }

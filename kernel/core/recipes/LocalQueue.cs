@@ -7,19 +7,22 @@ namespace Quorate.Kernel.Recipes;
 internal sealed class LocalQueue
 {
     private byte[]? _newest, _lastHolder;
+    private bool _hasNewestTwin;
 
     /// <summary>The number of contenders that share this object. <see cref="ContenderTable{TOwner}"/> maintains the count.</summary>
     public int Contenders { get; set; }
 
     /// <summary>
     /// Records a znode that this session has just created. Returns the name of the session's previous znode if their sequence numbers are
-    /// consecutive, which makes it the immediate predecessor; otherwise null.
+    /// consecutive, not counting a twin, which makes it the immediate predecessor; otherwise null.
     /// </summary>
-    public byte[]? AddAndGetAdjacent(byte[] name)
+    public byte[]? AddAndGetAdjacent(byte[] name, bool hasTwin)
     {
         var previous = _newest;
+        var step = _hasNewestTwin ? 2 : 1;
         _newest = name;
-        var isNext = TryParseOrder(previous, out var earlier) && TryParseOrder(name, out var own) && own == earlier + 1;
+        _hasNewestTwin = hasTwin;
+        var isNext = TryParseOrder(previous, out var earlier) && TryParseOrder(name, out var own) && own - earlier == step;
         return isNext ? previous : null;
     }
 

@@ -38,6 +38,9 @@ internal sealed class LockMode
     /// <summary>Whether a holder in this mode shares the lock with nobody.</summary>
     public bool IsExclusive => Permits == 1 && _marker != CuratorRead && _marker != KazooRead;
 
+    /// <summary>Whether a contender in this mode creates a <see cref="LockTwin"/>.</summary>
+    public bool HasTwin => Layout == LeaseLayout.Automatic && _marker == CuratorLock;
+
     /// <summary>Creates the mode of a leader election: a single leader, with the others waiting in order.</summary>
     public static LockMode Election(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorLatch, KazooLock);
 
@@ -91,7 +94,7 @@ internal sealed class LockMode
     internal bool SharesPermitsWith(ReadOnlySpan<byte> name) => Permits > 1 && Has(name, _marker);
 
     private static LockMode Of(LeaseLayout layout, byte[] curator, byte[] kazoo) =>
-        new(layout, layout == LeaseLayout.Curator ? curator : kazoo);
+        new(layout, layout == LeaseLayout.Kazoo ? kazoo : curator);
 
     private static bool Has(ReadOnlySpan<byte> name, ReadOnlySpan<byte> marker) => TryParseNumber(name, marker, out _);
 

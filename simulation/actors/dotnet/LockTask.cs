@@ -37,7 +37,7 @@ internal sealed class LockTask(DotnetProgram program, string queue) : DotnetTask
         };
         if (sharing == LockSharing.Exclusive && !_hasGuardedZnode)
             _hasGuardedZnode = await EnsureExists(ApiPaths.GuardedBy(queue));
-        var layout = sharing != LockSharing.Counted && OneIn(3) ? LeaseLayout.Kazoo : LeaseLayout.Curator;
+        var layout = sharing != LockSharing.Counted && OneIn(3) ? LeaseLayout.Kazoo : LeaseLayout.Automatic;
         var options = new LeaseOptions { Layout = layout, Data = (byte[])[(byte)sharing] };
         MayOwnEphemeral = true;
         if (queue == ApiPaths.Election && !IsFinishing && OneIn(3))

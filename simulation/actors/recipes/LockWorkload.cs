@@ -110,6 +110,7 @@ internal sealed record LockWorkload
             (LockMode.Lock(LeaseLayout.Kazoo), LockSharing.Exclusive), (LockMode.Write(), LockSharing.Exclusive),
             (LockMode.Read(), LockSharing.Shared), (Reader, LockSharing.Shared), (LockMode.Semaphore(1), LockSharing.Exclusive),
             (LockMode.Semaphore(2), LockSharing.Counted), (LockMode.Semaphore(3), LockSharing.Counted),
+            (LockMode.Lock(LeaseLayout.Automatic), LockSharing.Exclusive),
         ],
         Releases = 60,
         TimesOut = 200,

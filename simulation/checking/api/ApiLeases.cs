@@ -37,6 +37,9 @@ internal sealed class ApiLeases : ApiChecker
         _grantedTokens.Add(held.Token);
         if (Model.Find(held.Znode, held.Token) is not { } own || own.Czxid != held.Token || own.Owner != session)
             Report($"{held} has a lease, but session {session} has not created {held.Znode} at that zxid.");
+        var isVisibleToKazoo = ChildrenOf(held.Queue, held.Token).Any(it => it.Znode.Czxid == held.Token && IsKazooName(it.Path));
+        if (held.Queue == ApiPaths.Lock && !isVisibleToKazoo)
+            Report($"{held} has a lease, but has created no znode that kazoo waits for.");
         // Checking the current tree is valid: new contenders join at the end of the queue, so any predecessor that exists now also existed
         // when the lease was granted.
         var ahead = Blockers(held.Queue, held.Token, held.Sharing == LockSharing.Shared, Model.Zxid);
@@ -46,16 +49,20 @@ internal sealed class ApiLeases : ApiChecker
 
     /// <summary>
     /// Checks for lost wake-ups: each contender of the given session that still waits for the lock must be blocked by earlier contenders at
-    /// zxid <paramref name="seen"/>. The session must have no requests in flight.
+    /// zxid <paramref name="seen"/>. No twin may outlive its first znode, because kazoo would wait for it. The session must have no
+    /// requests in flight.
     /// </summary>
     public void CheckWaiters(string queue, SessionId session, Zxid seen)
     {
-        foreach (var (path, znode) in ChildrenOf(queue, seen))
+        foreach (var (path, znode) in Contenders(queue, seen))
         {
             var isWaiter = znode.Owner == session && !_grantedTokens.Contains(znode.Czxid);
             if (isWaiter && Blockers(queue, znode.Czxid, IsReader(znode), seen).Count < ApiPaths.PermitsOf(queue))
                 Report($"It is the turn of {path} at zxid {seen}, which its session has seen, but the contender keeps waiting.");
         }
+        foreach (var (path, znode) in ChildrenOf(queue, seen))
+            if (znode.Owner == session && !Contenders(queue, seen).Any(it => it.Znode.Czxid == znode.Czxid))
+                Report($"The first znode of {path} is gone at zxid {seen}, which its session has seen, but the twin remains.");
     }
 
     /// <summary>Checks that a call did not give up before its timeout, as measured by the program's clock.</summary>
@@ -122,8 +129,8 @@ internal sealed class ApiLeases : ApiChecker
     }
 
     /// <summary>
-    /// Checks that the given session has leaked no ephemeral znodes: it may own at most one for each recipe in use. The session must have
-    /// no requests in flight.
+    /// Checks that the given session has leaked no ephemeral znodes: it may own at most one for each recipe in use, and its twin. The
+    /// session must have no requests in flight.
     /// </summary>
     /// <param name="client">The number of the client.</param>
     /// <param name="session">The session.</param>
@@ -131,7 +138,7 @@ internal sealed class ApiLeases : ApiChecker
     public void CheckOrphans(int client, SessionId session, int inUse)
     {
         var ephemerals = Model.FindSession(session, Model.Zxid)?.Ephemerals ?? Znode.NoNames;
-        var owned = ephemerals.Where(static path => !ApiPaths.IsWithin(path, ApiPaths.Data)).ToList();
+        var owned = ephemerals.Where(static path => !ApiPaths.IsWithin(path, ApiPaths.Data) && !IsTwin(path)).ToList();
         if (owned.Count > inUse)
             Report($"Client {client} uses {inUse} recipes, but session {session} keeps {string.Join(", ", owned)}.");
     }
@@ -142,6 +149,13 @@ internal sealed class ApiLeases : ApiChecker
             World.LockHistory.Revocation.Evicted(delete.Path, entry.Zxid);
     }
 
+    private static bool IsKazooName(string path) => path.Contains("__lock__", StringComparison.Ordinal);
+
+    private static bool IsTwin(string path) => PathRules.Name(path).StartsWith("twin_", StringComparison.Ordinal);
+
+    private IEnumerable<(string Path, Znode Znode)> Contenders(string queue, Zxid at) =>
+        ChildrenOf(queue, at).Where(static it => !IsTwin(it.Path));
+
     private static bool IsReader(Znode contender) => contender.Data is [(byte)LockSharing.Shared];
 
     /// <summary>
@@ -149,7 +163,7 @@ internal sealed class ApiLeases : ApiChecker
     /// other readers.
     /// </summary>
     private List<string> Blockers(string queue, Zxid token, bool isReader, Zxid at) =>
-        [.. ChildrenOf(queue, at).Where(it => it.Znode.Czxid < token && !(isReader && IsReader(it.Znode))).Select(static it => it.Path)];
+        [.. Contenders(queue, at).Where(it => it.Znode.Czxid < token && !(isReader && IsReader(it.Znode))).Select(static it => it.Path)];
 
     private Zxid? LeaderAt(Zxid at) =>
         ChildrenOf(ApiPaths.Election, at).Select(static it => (Zxid?)it.Znode.Czxid).MinBy(static czxid => czxid!.Value.Value);

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Recipes;
 
 /// <summary>
 /// A test harness for one lock contender. The test plays the server, and chooses every reply and its timing. In znode names, ~ stands for
-/// the contender's unique name prefix.
+/// the contender's unique name prefix, and ^ for that of its twin.
 /// </summary>
 internal sealed partial class ScriptedContender
 {
@@ -20,7 +20,7 @@ internal sealed partial class ScriptedContender
     private readonly List<string> _output = [];
     private readonly ContenderTable<Contender>? _table;
     private readonly string _path;
-    private string _prefix = "";
+    private string _prefix = "", _twinPrefix = "^";
 
     public ScriptedContender(
         LockMode? mode = null, Instant? waitUntil = null, string path = Queue, Instant? tryUntil = null,
@@ -104,6 +104,25 @@ internal sealed partial class ScriptedContender
     public ScriptedContender Created(string name) =>
         Answer(OpCode.Create, ErrorCode.Ok, writer => writer.Buffer(Bytes($"{_path}/{FullName(name)}")));
 
+    /// <summary>Answers a multi of creates or deletes with success. The names are those of the created znodes.</summary>
+    public ScriptedContender Committed(OpCode op, params string[] names) => Answer(OpCode.Multi, ErrorCode.Ok, writer =>
+    {
+        foreach (var name in names)
+        {
+            MultiHeader.Write(writer, op, ErrorCode.Ok);
+            if (op == OpCode.Create)
+                writer.Buffer(Bytes($"{_path}/{FullName(name)}"));
+        }
+        MultiHeader.WriteEnd(writer);
+    });
+
+    public ScriptedContender RolledBack(params ErrorCode[] errors) => Answer(OpCode.Multi, ErrorCode.Ok, writer =>
+    {
+        foreach (var error in errors)
+            MultiHeader.WriteError(writer, error);
+        MultiHeader.WriteEnd(writer);
+    });
+
     public ScriptedContender Read(long czxid, long? owner = null) => Answer(OpCode.GetData, ErrorCode.Ok, writer =>
     {
         writer.Buffer("me"u8);
@@ -135,7 +154,7 @@ internal sealed partial class ScriptedContender
     {
         Become(SessionState.Suspended);
         foreach (var (_, op) in _asked.ToArray())
-            Done(op, op is OpCode.Create or OpCode.Delete ? RequestOutcome.Unknown : RequestOutcome.NotExecuted, ErrorCode.ConnectionLoss);
+            Done(op, MayTakeEffect(op) ? RequestOutcome.Unknown : RequestOutcome.NotExecuted, ErrorCode.ConnectionLoss);
         return this;
     }
 
@@ -157,7 +176,10 @@ internal sealed partial class ScriptedContender
         return scripted;
     }
 
-    private string FullName(string name) => name.Replace("~", _prefix, StringComparison.Ordinal);
+    private static bool MayTakeEffect(OpCode op) => op is OpCode.Create or OpCode.Delete or OpCode.Multi;
+
+    private string FullName(string name) =>
+        name.Replace("~", _prefix, StringComparison.Ordinal).Replace("^", _twinPrefix, StringComparison.Ordinal);
 
     private RecipeInput Input(RecipeInputKind kind) =>
         new() { Now = Now, FenceAt = FenceAt, Session = Session, State = State, Kind = kind };
@@ -180,10 +202,7 @@ internal sealed partial class ScriptedContender
             case RecipeEffectKind.Request:
                 _asked.Add((effect.Ticket, effect.Op));
                 var reader = new JuteReader(_effects.Record(effect));
-                var path = Encoding.UTF8.GetString(reader.NonNull());
-                if (effect.Op == OpCode.Create && Prefix().Match(path) is { Success: true } match)
-                    _prefix = match.Value;
-                _output.Add($"{effect.Op} {(_prefix.Length > 0 ? path.Replace(_prefix, "~", StringComparison.Ordinal) : path)}");
+                _output.Add(effect.Op == OpCode.Multi ? DescribeMulti(ref reader) : Describe(effect.Op, reader.NonNull()));
                 break;
             case RecipeEffectKind.Acquired:
                 _output.Add($"Won {effect.Token}");
@@ -195,6 +214,25 @@ internal sealed partial class ScriptedContender
                 _output.Add(effect.Error == ErrorCode.Ok ? "Left" : $"Left {effect.Error}");
                 break;
         }
+    }
+
+    private string DescribeMulti(ref JuteReader reader)
+    {
+        List<string> parts = [];
+        while (MultiHeader.Read(ref reader) is { Done: false, Op: var op })
+            parts.Add(Describe(op, op == OpCode.Create ? CreateRequest.Read(ref reader, op).Path : PathIntRequest.Read(ref reader).Path));
+        return string.Join(" + ", parts);
+    }
+
+    private string Describe(OpCode op, ReadOnlySpan<byte> bytes)
+    {
+        var path = Encoding.UTF8.GetString(bytes);
+        if (op == OpCode.Create && Prefix().Match(path) is { Success: true } match)
+            _prefix = match.Value;
+        if (op == OpCode.Create && LockTwin.IsTwin(path))
+            _twinPrefix = path[(_path.Length + 1)..];
+        path = path.Replace(_twinPrefix, "^", StringComparison.Ordinal);
+        return $"{op} {(_prefix.Length > 0 ? path.Replace(_prefix, "~", StringComparison.Ordinal) : path)}";
     }
 
     [GeneratedRegex("_c_[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}-|[0-9a-f]{32}(?=__)")]

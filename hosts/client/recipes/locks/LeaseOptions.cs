@@ -6,10 +6,10 @@ public sealed record LeaseOptions
     private readonly ReadOnlyMemory<byte>? _data;
 
     /// <summary>
-    /// Gets or initializes the znode naming scheme. Select the Curator or kazoo layout to share a queue with applications that use that
-    /// library. Those applications wait only for znodes that match their own layout and recipe.
+    /// Gets or initializes the znode naming scheme. By default, an exclusive lock can be shared with both Curator and kazoo, and an
+    /// election or a read-write lock with Curator. Those libraries wait only for znodes that match their own layout and recipe.
     /// </summary>
-    public LeaseLayout Layout { get; init; } = LeaseLayout.Curator;
+    public LeaseLayout Layout { get; init; } = LeaseLayout.Automatic;
 
     /// <summary>
     /// Gets or initializes the data stored in this contender's znode for other clients to read. The default is UTF-8 text that identifies

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Cli.Chaos;
@@ -46,6 +47,8 @@ internal sealed class Chroot(string root)
         }
         if (copy.Reader.Failed)
             throw new InvalidDataException($"a malformed request of type {(int)op}");
+        if (op == OpCode.Multi && operations is [var first, var second] && first.Op == second.Op && LockTwin.IsTwin(second.Path))
+            return (new(xid, first.Op, [first], watches) { WireOp = op }, copy.ToArray());
         return (new(xid, op, operations, watches), copy.ToArray());
     }
 
@@ -74,6 +77,7 @@ internal sealed class Chroot(string root)
                 break;
             case OpCode.Multi:
                 error = LeaveResults(ref copy, created);
+                created.RemoveAll(LockTwin.IsTwin);
                 break;
         }
         return (new(error, created), copy.ToArray());

@@ -7,6 +7,12 @@ namespace Quorate.Cli.Chaos;
 /// <param name="Watches">The watches that it sets, or that removeWatches removes.</param>
 internal sealed record Request(int Xid, OpCode Op, IReadOnlyList<PathOperation> Operations, IReadOnlyList<PathWatch> Watches)
 {
+    /// <summary>
+    /// The type in the frame. It differs from <see cref="Op"/> for a multi that creates or deletes a lock's znode and its twin, which counts
+    /// as one create or delete.
+    /// </summary>
+    public OpCode WireOp { get; init; } = Op;
+
     public bool IsWrite => Quorate.Operations.Changes(Op);
 
     public bool CreatesEphemeral => Operations.Any(static operation => operation.IsEphemeral);

@@ -144,11 +144,18 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         { echo yes; read <go; } | terminal 'bash user'; cat got
         """));
 
+    [Theory]
+    [InlineData("", @"^_c_\S+-lock-0{10}\ntwin_\w+__lock__0{9}1$")]
+    [InlineData("--layout curator", @"^_c_\S+-lock-0{10}$"), InlineData("--layout Kazoo", "^[0-9a-f]{32}__lock__0{10}$")]
+    [InlineData("--layout 7", "expected Automatic, Curator or Kazoo")]
+    public async Task The_layout_selects_the_znodes_of_a_lock(string option, string output) =>
+        Assert.Matches(output, await shell.Run($"$QUORATE lock $JOB {option} -- $QUORATE ls $JOB 2>&1 | cat"));
+
     [Fact]
-    public async Task A_killed_waiter_is_removed_from_the_lock_queue() => Assert.Equal("1", await shell.Run("""
+    public async Task A_killed_waiter_is_removed_from_the_lock_queue() => Assert.Equal("2", await shell.Run("""
         $LOCK sh -c 'echo >up; read x <go' & read <up
         $LOCK true & waiter=$!; disown
-        until [ $($QUORATE ls $JOB | wc -l) = 2 ] && guard=$(guard_of $waiter 2>/dev/null) && [ "$guard" ]; do sleep 0.1; done
+        until [ $($QUORATE ls $JOB | wc -l) = 4 ] && guard=$(guard_of $waiter 2>/dev/null) && [ "$guard" ]; do sleep 0.1; done
         kill -KILL $waiter; until_ended $guard; $QUORATE ls $JOB | wc -l; echo >go; wait
         """));
 

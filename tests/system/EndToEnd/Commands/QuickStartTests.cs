@@ -31,7 +31,7 @@ public sealed class QuickStartTests : IAsyncLifetime
             await Task.Delay(20, Cancel);
 
         using var second = Lock($"test -e '{folder["first"]}'");
-        while ((await OutputOf("ls", "/printer")).Split('\n').Length < 2)
+        while ((await OutputOf("ls", "/printer")).Split('\n').Length < 4)
             await Task.Delay(20, Cancel);
         folder.Write("done", "");
 

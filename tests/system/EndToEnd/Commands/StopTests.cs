@@ -26,7 +26,7 @@ public sealed class StopTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("watched $LOCK sh -c 'exit 143'", "exit 143")]
     [InlineData("""
         $LOCK ./daemon & leader=$!; read <up; watched $QUORATE lock $JOB -- true &
-        until [ $($QUORATE ls $JOB | wc -l) = 2 ]; do sleep 0.05; done; stop TERM; kill $leader; wait 2>/dev/null
+        until [ $($QUORATE ls $JOB | wc -l) = 4 ]; do sleep 0.05; done; stop TERM; kill $leader; wait 2>/dev/null
         """, "signal 15")]
     public async Task A_commands_wait_status_distinguishes_death_by_signal_from_a_normal_exit(string script, string end)
     {

@@ -118,7 +118,7 @@ public abstract class RecipeTests : TwoServers
         for (var i = 0; i < 4; i++)
         {
             waiting.Add(Use(i % 2 == 0 ? second : first, i));
-            await Until(async () => (await first.GetChildrenAsync("/report", Cancel)).Names.Count == waiting.Count + 1);
+            await Until(async () => (await first.GetChildrenAsync("/report", Cancel)).Names.Count == 2 * (waiting.Count + 1));
         }
         await held.DisposeAsync();
         await Task.WhenAll(waiting);
@@ -133,6 +133,19 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
+    public async Task Deleting_the_first_znode_of_a_holder_passes_the_lock_on_and_leaves_no_twin()
+    {
+        await using var client = await Connect();
+        var held = await client.Lock("/report").AcquireAsync(cancellationToken: Cancel);
+        var waiting = client.Lock("/report").AcquireAsync(cancellationToken: Cancel);
+        await client.DeleteAsync(held.HolderPath, cancellationToken: Cancel);
+        await using var next = await waiting;
+        await held.DisposeAsync();
+        var names = (await client.GetChildrenAsync("/report", Cancel)).Names.Order(StringComparer.Ordinal);
+        Assert.Matches("^_c_[-0-9a-f]{36}-lock-0000000002 [a-z][^-]*__lock__0000000003$", string.Join(' ', names));
+    }
+
+    [Fact]
     public async Task A_cancelled_or_timed_out_lock_acquisition_deletes_its_znode()
     {
         await using var client = await Connect();
@@ -142,11 +155,11 @@ public abstract class RecipeTests : TwoServers
         Assert.Contains("/report", late.Message, StringComparison.Ordinal);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         var waiting = gate.AcquireAsync(cancellationToken: timeout.Token);
-        await Until(async () => (await client.GetChildrenAsync("/report", Cancel)).Names.Count >= 2);
+        await Until(async () => (await client.GetChildrenAsync("/report", Cancel)).Names.Count >= 4);
         await timeout.CancelAsync();
         var given = await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.AsTask());
         Assert.Equal(timeout.Token, given.CancellationToken);
-        await Until(async () => (await client.GetChildrenAsync("/report", Cancel)).Names.Count == 1);
+        await Until(async () => (await client.GetChildrenAsync("/report", Cancel)).Names.Count == 2);
         Assert.True(held.MayAct);
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Quorate.Kernel.Recipes;
 using Quorate.Tests.EndToEnd.Foreign;
 
 namespace Quorate.Tests.Hosts.Clients;
@@ -18,12 +19,14 @@ public abstract class SharedQueueTests : TwoServers
     [InlineData("write", "write")]
     [InlineData("write", "read")]
     [InlineData("read", "write")]
-    public async Task The_client_takes_turns_with_kazoo_on_one_lock_or_election(string other, string ours)
+    [InlineData("lock", "lock", LeaseLayout.Automatic)]
+    public async Task The_client_takes_turns_with_kazoo_on_one_lock_or_election(
+        string other, string ours, LeaseLayout layout = LeaseLayout.Kazoo)
     {
         Tools.NeedKazoo();
         // A kazoo reader waits for the last writer in the queue, even if that writer queued after it. To avoid a deadlock, no writer may
         // queue after a waiting kazoo reader.
-        await TakeTurns(LeaseLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
+        await TakeTurns(layout, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
         {
             ArgumentList = { "-B", Script.PathOf("queue_holder.py"), server, other, path },
         });
@@ -35,11 +38,13 @@ public abstract class SharedQueueTests : TwoServers
     [InlineData("write", "write")]
     [InlineData("write", "read")]
     [InlineData("read", "write")]
-    public async Task The_client_takes_turns_with_Curator_on_one_lock_or_election(string other, string ours)
+    [InlineData("lock", "lock", LeaseLayout.Curator)]
+    public async Task The_client_takes_turns_with_Curator_on_one_lock_or_election(
+        string other, string ours, LeaseLayout layout = LeaseLayout.Automatic)
     {
         Tools.NeedCurator();
         string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];
-        await TakeTurns(LeaseLayout.Curator, ours, isFollowed: true, (server, path) => new(Tools.Java!)
+        await TakeTurns(layout, ours, isFollowed: true, (server, path) => new(Tools.Java!)
         {
             ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", string.Join(':', jars), Script.PathOf("QueueHolder.java"), server, other,
                 path },
@@ -55,16 +60,16 @@ public abstract class SharedQueueTests : TwoServers
         // The kazoo or Curator script holds the lock, so the .NET client must wait.
         await Until(async () => await client.ExistsAsync(path + "-held-1", Cancel) is not null, script);
         var waiting = Take(client, path, kind, layout);
-        await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == 2, script);
+        await Until(async () => await Contenders() == 2, script);
         Assert.False(waiting.IsCompleted);
         await client.CreateAsync(path + "-leave-1", cancellationToken: Cancel);
         var ours = await waiting;
         Assert.True(ours.MayAct);
 
         // Now the .NET client holds the lock, so the script must wait. If isFollowed is set, another .NET waiter queues after the script.
-        await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == 2, script);
+        await Until(async () => await Contenders() == 2, script);
         var next = isFollowed ? Take(client, path, kind, layout) : null;
-        await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == (isFollowed ? 3 : 2), script);
+        await Until(async () => await Contenders() == (isFollowed ? 3 : 2), script);
         Assert.Null(await client.ExistsAsync(path + "-held-2", Cancel));
         await ours.DisposeAsync();
         await Until(async () => await client.ExistsAsync(path + "-held-2", Cancel) is not null, script);
@@ -73,6 +78,8 @@ public abstract class SharedQueueTests : TwoServers
         if (next is not null)
             await (await next).DisposeAsync();
         await script;
+
+        async Task<int> Contenders() => (await client.GetChildrenAsync(path, Cancel)).Names.Count(static name => !LockTwin.IsTwin(name));
     }
 
     private static async Task<Lease> Take(QuorateSession client, string path, string kind, LeaseLayout layout)

@@ -45,6 +45,17 @@ public sealed class RelayChrootTests
         Request Read(OpCode op) => _chroot.Enter(Record(Header(op), op, "").ToArray()).Request;
     }
 
+    [Fact]
+    public void The_relay_counts_the_znode_of_a_lock_and_its_twin_as_one()
+    {
+        const string Own = "/q/_c_1-lock-", Twin = "/q/twin_0123456789ab__lock__";
+        var first = Part(Header(OpCode.Multi), OpCode.Create).Text(Own).Null().Acl().Int(3);
+        var request = _chroot.Enter(End(Part(first, OpCode.Create).Text(Twin).Null().Acl().Int(3)).ToArray()).Request;
+        Assert.Equal(("create", Own), (request.Name, Assert.Single(request.Operations).Path));
+        var results = Part(Part(Success(), OpCode.Create).Text($"{Root}{Own}0"), OpCode.Create).Text($"{Root}{Twin}1");
+        Assert.Equal([$"{Own}0"], _chroot.Leave(End(results).ToArray(), request.WireOp).Reply.Created);
+    }
+
     [Theory, MemberData(nameof(Requests))]
     public void The_chroot_is_stripped_from_the_paths_of_each_reply(OpCode op) =>
         Assert.Equal(ReplyTo(op, "").ToArray(), _chroot.Leave(ReplyTo(op, Root).ToArray(), op).Frame);
