@@ -103,7 +103,7 @@ public sealed class DistributedDoubleBarrier
             if (await PartiesIfAny(session, cancellationToken).ConfigureAwait(IsSimulated) is not var (inside, version))
                 return;
             if (inside.Count == 0)
-                await End(session, version, cancellationToken).ConfigureAwait(IsSimulated);
+                await End(session, version, on.Version, cancellationToken).ConfigureAwait(IsSimulated);
             else if (await Watch(session, inside[0], watches, cancellationToken).ConfigureAwait(IsSimulated) is { Value: not null } first)
                 await TaskWaits.WaitForEitherChange(ended, first.Changed, cancellationToken).ConfigureAwait(IsSimulated);
         }
@@ -128,7 +128,8 @@ public sealed class DistributedDoubleBarrier
                 await session.Remove(Own, cancellationToken).ConfigureAwait(IsSimulated);
                 return null;
             }
-            if ((await Parties(session, cancellationToken).ConfigureAwait(IsSimulated)).Names.Count >= _participants)
+            var (inside, _) = await Parties(session, cancellationToken).ConfigureAwait(IsSimulated);
+            if (inside.Count >= _participants && inside.Contains(_name!))
                 await Begin(session, cancellationToken).ConfigureAwait(IsSimulated);
             else
                 await changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
@@ -137,14 +138,38 @@ public sealed class DistributedDoubleBarrier
 
     /// <summary>
     /// Begins a round. The last client to enter sees the znodes of all others, since its own was created last. The version of the path
-    /// counts the rounds.
+    /// counts the rounds, so its data is written back unchanged.
     /// </summary>
-    private Task Begin(QuorateSession session, CancellationToken cancellationToken) =>
-        Try(session.Transaction().SetData(_path, default).Create(_ready), cancellationToken);
+    private async Task Begin(QuorateSession session, CancellationToken cancellationToken)
+    {
+        var (data, stat) = await RecipeRetries.Retry(() => session.GetDataAsync(_path, cancellationToken)).ConfigureAwait(IsSimulated);
+        // This client's znode shows that the path has not been deleted and created again, with other data at the same version.
+        var beginning = session.Transaction().Check(Own).SetData(_path, data, stat.Version).Create(_ready);
+        await Try(beginning, cancellationToken).ConfigureAwait(IsSimulated);
+    }
 
-    /// <summary>Ends a round that all clients have left, unless another has begun since.</summary>
-    private Task End(QuorateSession session, int version, CancellationToken cancellationToken) =>
-        Try(session.Transaction().Check(_path, version).Delete(_ready), cancellationToken);
+    /// <summary>Takes the next step to end a round that all clients have left, unless another has begun since.</summary>
+    /// <remarks>
+    /// The path's version starts again when its empty container is deleted, so a delayed request can match a later round. Therefore the
+    /// first step only writes to <c>ready</c>, which is harmless in any round. The second deletes it at that new version, which a round in
+    /// progress does not have.
+    /// </remarks>
+    private async Task End(QuorateSession session, int pathVersion, int readyVersion, CancellationToken cancellationToken)
+    {
+        if (readyVersion == 0)
+            try
+            {
+                var marking = session.Transaction().Check(_path, pathVersion).SetData(_ready, default, readyVersion);
+                await Try(marking, cancellationToken).ConfigureAwait(IsSimulated);
+                return;
+            }
+            catch (NoAuthException)
+            {
+                // A participant with another identity began the round, and lets only itself write to its znodes.
+            }
+        var ending = session.Transaction().Check(_path, pathVersion).Delete(_ready, readyVersion);
+        await Try(ending, cancellationToken).ConfigureAwait(IsSimulated);
+    }
 
     private static async Task Try(QuorateTransaction transaction, CancellationToken cancellationToken)
     {

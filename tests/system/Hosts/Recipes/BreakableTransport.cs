@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+
 namespace Quorate.Tests.Hosts.Recipes;
 
 /// <summary>Wraps a transport, so that a test can break all its connections and later allow new ones.</summary>
@@ -5,13 +7,21 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
 {
     private readonly Lock _gate = new();
     private readonly List<Link> _links = [];
-    private bool _isCut;
+    private bool _isCut, _losesNextReply;
     private long _bytesReceived;
 
     internal override TimeProvider Time => inner.Time;
 
+    internal override void Run(IThreadPoolWorkItem work) => inner.Run(work);
+
     /// <summary>The bytes that the servers have sent since the last <see cref="Cut"/>.</summary>
     public long BytesReceived => Interlocked.Read(ref _bytesReceived);
+
+    /// <summary>Receives the type of each request, and an action that sends it. Runs inside the client's lock.</summary>
+    public Action<OpCode, Action>? Intercept { get; set; }
+
+    /// <summary>Breaks the connection on which bytes arrive next, instead of delivering them.</summary>
+    public void LoseNextReply() => Volatile.Write(ref _losesNextReply, true);
 
     internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
@@ -82,8 +92,19 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
 
         public void Send(ReadOnlySpan<byte> bytes)
         {
-            if (!_isBroken)
+            if (_isBroken)
+                return;
+            if (transport.Intercept is not { } intercept)
+            {
                 Inner!.Send(bytes);
+                return;
+            }
+            while (!bytes.IsEmpty)
+            {
+                var frame = bytes[..(4 + BinaryPrimitives.ReadInt32BigEndian(bytes))].ToArray();
+                bytes = bytes[frame.Length..];
+                intercept((OpCode)BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8)), () => Inner!.Send(frame));
+            }
         }
 
         public void Close()
@@ -102,6 +123,12 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
         {
             if (_isBroken)
                 return;
+            if (Interlocked.Exchange(ref transport._losesNextReply, false))
+            {
+                transport.Forget(this);
+                Break();
+                return;
+            }
             Interlocked.Add(ref transport._bytesReceived, bytes.Length);
             owner.Received(bytes);
         }

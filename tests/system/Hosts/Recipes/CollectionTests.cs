@@ -152,6 +152,15 @@ public abstract class CollectionTests : TwoServers
     }
 
     [Fact]
+    public async Task A_double_barrier_keeps_the_data_of_its_znode()
+    {
+        await using var client = await Connect();
+        await client.CreateAsync("/meet", Bytes(7), cancellationToken: Cancel);
+        await new BarrierRounds(participants: 1, rounds: 2).TakePart(client, Cancel);
+        Assert.Equal(Bytes(7), (await client.GetDataAsync("/meet", Cancel)).Data);
+    }
+
+    [Fact]
     public async Task A_double_barrier_ignores_data_changes_and_does_not_count_cancelled_participants()
     {
         await using var client = await Connect();
