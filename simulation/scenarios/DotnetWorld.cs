@@ -16,8 +16,8 @@ internal static class DotnetWorld
     [
         ([Calls, Calls, Watches, Watches], 50), ([Calls, Cache], 25), ([DotnetTaskKind.Lock, DotnetTaskKind.Lock], 40),
         ([ReadWriteLock, ReadWriteLock], 15), ([DotnetTaskKind.Semaphore, DotnetTaskKind.Semaphore], 15),
-        ([Election, Election, Observer], 20), ([DotnetTaskKind.Registration, View], 40), ([Group], 15), ([Counter], 15), ([Queue], 15),
-        ([DotnetTaskKind.Barrier], 10), ([DoubleBarrier], 10),
+        ([Election, Election, Observer], 20), ([DotnetTaskKind.Registration, View], 40), ([Group], 15), ([Counter], 15),
+        ([Queue, Queue], 15), ([DotnetTaskKind.Barrier], 10), ([DoubleBarrier], 10),
     ];
 
     public static Scenario Draw(Scenario plain)

@@ -773,6 +773,9 @@ internal enum Bug
     [Planted("The .NET client", 3, "A contender whose first znode was deleted keeps its twin, for which kazoo waits.")]
     TwinLeftBehind,
 
+    [Planted("The .NET client", 3, "A consumer that has lost the reply to its delete gives up, and the item is lost.")]
+    ReceiptNotChecked,
+
     [Planted("Recipes", 3, "A semaphore's waiter watches only its nearest predecessor, and sleeps although a permit is free.")]
     WaiterMissesFreePermit,
 

@@ -5,6 +5,14 @@ internal sealed class QueueTask(DotnetProgram program) : DotnetTask(program)
 {
     private readonly DistributedQueue _queue = program.Connection.Queue(program.Local(ApiPaths.Queue));
 
+    public override void CheckIdle()
+    {
+        if (!Program.IsClosing)
+            Checkers.Results.CheckNoItemLost(Client);
+    }
+
+    public override void CheckSettled(SessionId session, Zxid seen) => Checkers.Results.CheckReceipts(Client, session);
+
     protected override Task Round() => Random.Below(8) switch
     {
         < 3 => Enqueue(NewText()),
@@ -26,7 +34,9 @@ internal sealed class QueueTask(DotnetProgram program) : DotnetTask(program)
     {
         var call = NewWrite(ApiResults.Dequeue) with { CancelsCleanly = true };
         MayOwnEphemeral = true;   // A consumer that waits for an item contends for a lock, which creates an ephemeral znode.
+        Checkers.Results.DequeueBegan(call);
         var result = await Call(call, patience, dequeue);
+        Checkers.Results.DequeueEnded(call);
         MayOwnEphemeral = false;
         if (!result.IsOk)
             return;

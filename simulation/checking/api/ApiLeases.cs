@@ -138,7 +138,7 @@ internal sealed class ApiLeases : ApiChecker
     public void CheckOrphans(int client, SessionId session, int inUse)
     {
         var ephemerals = Model.FindSession(session, Model.Zxid)?.Ephemerals ?? Znode.NoNames;
-        var owned = ephemerals.Where(static path => !ApiPaths.IsWithin(path, ApiPaths.Data) && !IsTwin(path)).ToList();
+        var owned = ephemerals.Where(static path => !ApiPaths.IsWithin(path, ApiPaths.Data) && !IsCheckedElsewhere(path)).ToList();
         if (owned.Count > inUse)
             Report($"Client {client} uses {inUse} recipes, but session {session} keeps {string.Join(", ", owned)}.");
     }
@@ -148,6 +148,9 @@ internal sealed class ApiLeases : ApiChecker
         if (entry.Request is Request.Multi { Parts: [Request.Delete delete] } && _evicted.Contains(delete.Path) && HasChangedTree(entry))
             World.LockHistory.Revocation.Evicted(delete.Path, entry.Zxid);
     }
+
+    /// <summary>Whether a znode is a twin or a queue's receipt: see CheckWaiters and <see cref="ApiResults.CheckReceipts"/>.</summary>
+    private static bool IsCheckedElsewhere(string path) => IsTwin(path) || ApiPaths.IsWithin(path, ApiPaths.QueueItems);
 
     private static bool IsKazooName(string path) => path.Contains("__lock__", StringComparison.Ordinal);
 

@@ -6,8 +6,14 @@ internal sealed partial class ApiResults
 {
     public const string Dequeue = "dequeue", Raise = "raise the barrier", Lift = "lift the barrier";
 
+    /// <summary>How long a consumer may keep its receipt after its last call.</summary>
+    private static readonly TimeSpan ReceiptLifetime = TimeSpan.FromSeconds(1);
+
     /// <summary>The queue items whose znodes a client has deleted, but which no dequeue call has returned yet.</summary>
-    private readonly HashSet<(int Client, string Item)> _taken = [];
+    private readonly List<(int Client, string Item, SessionId Session)> _taken = [];
+
+    /// <summary>For each client, the number of its dequeue calls in progress, and when the last one ended.</summary>
+    private readonly Dictionary<int, (int Calls, TrueTime EndedAt)> _consumers = [];
 
     public static string Add(long difference) => $"add {difference} to the counter";
 
@@ -21,22 +27,49 @@ internal sealed partial class ApiResults
 
     /// <summary>Checks that the queue had the given length at some point during a call.</summary>
     public void QueueHad(ApiCall call, int items) =>
-        Require(call, $"the queue had {items} items", at => ChildrenOf(ApiPaths.QueueItems, at).Count() == items);
+        Require(call, $"the queue had {items} items", at => ItemsAt(at).Count() == items);
 
     /// <summary>
     /// Checks a call that found the queue empty. It may miss only items that are newer than its session's last seen zxid.
     /// </summary>
     public void FoundNoItem(ApiCall call)
     {
-        if (ChildrenOf(ApiPaths.QueueItems, Model.Zxid).Any(item => item.Znode.Czxid <= call.Seen))
+        if (ItemsAt(Model.Zxid).Any(item => item.Czxid <= call.Seen))
             Report($"{call} found no item, although one has been in the queue all the time.");
     }
 
     /// <summary>Checks that a dequeue call returned an item that this client deleted from the queue and has not returned before.</summary>
     public void Dequeued(ApiCall call, byte[] item)
     {
-        if (!_taken.Remove((call.Client, Text(item))))
+        if (_taken.RemoveAll(taken => taken.Client == call.Client && taken.Item == Text(item)) == 0)
             Report($"{call} returned '{Text(item)}', which the client has not deleted, or has returned before.");
+    }
+
+    public void DequeueBegan(ApiCall call) => CollectionsMarshal.GetValueRefOrAddDefault(_consumers, call.Client, out _).Calls++;
+
+    public void DequeueEnded(ApiCall call) => _consumers[call.Client] = (_consumers[call.Client].Calls - 1, World.Now);
+
+    /// <summary>
+    /// Checks that a client without a dequeue call in progress has returned every item that it took, unless the session that took it has
+    /// ended. The program must not be closing its connection.
+    /// </summary>
+    public void CheckNoItemLost(int client)
+    {
+        if (_consumers.GetValueOrDefault(client).Calls > 0)
+            return;
+        foreach (var (taker, item, session) in _taken)
+            if (taker == client && sessions.IsOpen(session))
+                Report($"Client {client} took '{item}' and has not returned it, although its session {session} is alive.");
+    }
+
+    /// <summary>Checks that a session with no requests in flight keeps at most one receipt, and none long after its last call.</summary>
+    public void CheckReceipts(int client, SessionId session)
+    {
+        var (calls, endedAt) = _consumers.GetValueOrDefault(client);
+        var allowed = calls > 0 || World.Now - endedAt <= ReceiptLifetime ? 1 : 0;
+        var receipts = ChildrenOf(ApiPaths.QueueItems, Model.Zxid).Count(it => it.Znode.Owner == session);
+        if (receipts > allowed)
+            Report($"Session {session} of client {client} keeps {receipts} receipts of the queue, but needs {allowed}.");
     }
 
     /// <summary>
@@ -88,24 +121,33 @@ internal sealed partial class ApiResults
     private Zxid? RoundAt(Zxid at) => Model.Find(ApiPaths.DoubleBarrier + "/ready", at)?.Czxid;
 
     /// <summary>
-    /// Returns the name of the counter, queue or barrier call that the given entry carries out, or null if there is none.
+    /// Returns the name of the counter, enqueue or barrier call that the given entry carries out, or null if there is none.
     /// </summary>
     private string? RecipeEffectOf(CommittedEntry entry, int client) => (entry.Request, PathRules.Parent(entry.Request!.Path)) switch
     {
         ({ Path: ApiPaths.Counter }, _) => Add(CounterAt(entry.Zxid) - CounterAt(Before(entry))),
         (Request.Create create, ApiPaths.QueueItems) => Enqueue(Text(create.Data)),
-        (Request.Delete, ApiPaths.QueueItems) => Take(entry, client),
         (Request.Create, ApiPaths.Barriers) => Raise,
         (Request.Delete, ApiPaths.Barriers) => Lift,
         _ => null,
     };
 
-    private string Take(CommittedEntry entry, int client)
+    private IEnumerable<Znode> ItemsAt(Zxid at) =>
+        ChildrenOf(ApiPaths.QueueItems, at).Select(static it => it.Znode).Where(static znode => znode.Owner == SessionId.None);
+
+    /// <summary>Returns the queue items that the given entry has removed. One transaction may serve several dequeue calls.</summary>
+    private IEnumerable<Znode> ItemsTakenBy(CommittedEntry entry) =>
+        from part in entry.Request is Request.Multi multi ? multi.Parts : [entry.Request!]
+        where part is Request.Delete && PathRules.Parent(part.Path) == ApiPaths.QueueItems
+        let item = Model.Find(part.Path, Before(entry))
+        where item is not null && item.Owner == SessionId.None
+        select item;
+
+    private void Take(Znode item, CommittedEntry entry, int client)
     {
-        var item = Model.Find(entry.Request!.Path, Before(entry))!;
-        if (ChildrenOf(ApiPaths.QueueItems, entry.Zxid).Any(other => other.Znode.Czxid < item.Czxid))
+        if (ItemsAt(entry.Zxid).Any(other => other.Czxid < item.Czxid))
             Report($"Client {client} took '{Text(item.Data)}' with {entry}, although the queue has an older item.");
-        _taken.Add((client, Text(item.Data)));
-        return Dequeue;
+        _taken.Add((client, Text(item.Data), entry.Session));
+        Apply(entry, client, TallyOf(client, Dequeue));
     }
 }

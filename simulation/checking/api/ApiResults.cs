@@ -167,11 +167,17 @@ internal sealed partial class ApiResults(World world, ApiSessions sessions) : Ap
     {
         if (!HasChangedTree(entry) || sessions.Find(entry.Session) is not { Client: var client })
             return;
+        foreach (var item in ItemsTakenBy(entry))
+            Take(item, entry, client);
         var tally = RecipeEffectOf(entry, client) is { } effect
             ? TallyOf(client, effect)
             : _tallies.GetValueOrDefault((client, NameOf(entry.Request!)));
-        if (tally is null)
-            return;
+        if (tally is not null)
+            Apply(entry, client, tally);
+    }
+
+    private void Apply(CommittedEntry entry, int client, Tally tally)
+    {
         tally.Applied++;
         tally.LastEntry = entry;
         CheckEffects(client, tally);

@@ -120,7 +120,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_dequeue_whose_delete_is_lost_fails_after_the_disconnect_and_is_not_retried()
+    public async Task A_dequeue_whose_delete_is_lost_outlasts_its_timeout_and_then_fails_without_taking_the_item()
     {
         await _client.Queue("/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
         var transport = new CutAtDelete(_transport);
@@ -133,8 +133,11 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         Assert.False(taking.IsCompleted, "the reply may still come");
         AdvanceUntil(SessionState.Suspended);
         Advance(RequestTimeout);
-        await Assert.ThrowsAsync<UnknownOutcomeException>(() => taking.WaitAsync(TestTimeout, Cancel));
+        Assert.False(taking.IsCompleted, "the item may have been taken");
         Reconnect();
+        while (taker.State != SessionState.Connected)
+            Advance(TimeSpan.FromMilliseconds(100));
+        await Fails<ConnectionLossException>(taking, "had no effect");
         Assert.Equal(1, await _client.Queue("/queue").CountAsync(Cancel));
     }
 
@@ -169,7 +172,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         Assert.Equal(state, _client.State);
     }
 
-    /// <summary>A transport that cuts the network just before a delete request is sent, so that the request is lost.</summary>
+    /// <summary>A transport that cuts the network just before the first transaction is sent, so that the request is lost.</summary>
     private sealed class CutAtDelete(MemoryTransport network) : ClientTransport
     {
         public TaskCompletionSource HasCut { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -180,15 +183,17 @@ public sealed class AbandonedCallTests : IAsyncLifetime
 
         private void Cut()
         {
+            if (HasCut.Task.IsCompleted)
+                return;
             network.CutOff();
-            HasCut.TrySetResult();
+            HasCut.SetResult();
         }
 
         private sealed class Link(IClientLink inner, Action cut) : IClientLink
         {
             public void Send(ReadOnlySpan<byte> bytes)
             {
-                if (BinaryPrimitives.ReadInt32BigEndian(bytes[8..]) == (int)OpCode.Delete)
+                if (BinaryPrimitives.ReadInt32BigEndian(bytes[8..]) == (int)OpCode.Multi)
                     cut();
                 inner.Send(bytes);
             }

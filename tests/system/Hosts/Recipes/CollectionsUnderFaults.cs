@@ -70,35 +70,24 @@ public class CollectionsUnderFaults
     }
 
     [Fact]
-    public async Task Under_server_failures_a_queue_repeats_no_item_and_loses_one_only_if_a_dequeue_throws_UnknownOutcome()
+    public async Task Under_server_failures_a_queue_neither_repeats_nor_loses_an_item()
     {
         const int Items = 60;
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await Connect(ensemble);
         for (var i = 0; i < Items; i++)
             await client.Queue("/q").EnqueueAsync(Bytes(i), Cancel);
-        var unknown = 0;
         async Task<List<int>> Take()
         {
             await using var taker = await Connect(ensemble);
             var (queue, taken) = (taker.Queue("/q"), new List<int>());
-            while (true)
-                try
-                {
-                    if (await queue.TryDequeueAsync(Cancel) is not { } item)
-                        return taken;
-                    taken.Add(int.Parse(item, CultureInfo.InvariantCulture));
-                }
-                catch (UnknownOutcomeException)
-                {
-                    Interlocked.Increment(ref unknown);
-                }
+            while (await queue.TryDequeueAsync(Cancel) is { } item)
+                taken.Add(int.Parse(item, CultureInfo.InvariantCulture));
+            return taken;
         }
         Task<List<int>>[] takers = [Take(), Take(), Take()];
         await KillMembers(ensemble, Task.WhenAll(takers));
-        List<int> all = [.. takers.SelectMany(taker => taker.Result)];
-        Assert.Equal(all.Count, all.Distinct().Count());
-        Assert.InRange(all.Count, Items - unknown, Items);
+        Assert.Equal(Enumerable.Range(0, Items), takers.SelectMany(taker => taker.Result).Order());
     }
 
     [Fact]
@@ -208,13 +197,14 @@ public class CollectionsUnderFaults
         {
             Answer = (xid, op) =>
             {
-                if (op == OpCode.Delete)
+                if (op == OpCode.Multi)
                     given.Cancel();   // cancel when the server has already received the delete
                 var reply = ScriptedServer.Reply(xid);
                 return op switch
                 {
                     OpCode.GetChildren2 => reply.Int(1).Text("item-0000000000").Raw(new byte[StatBytes]).ToArray(),
                     OpCode.GetData => reply.Buffer(Bytes(7)).Raw(new byte[StatBytes]).ToArray(),
+                    OpCode.Multi => reply.Int((int)OpCode.Delete).Bool(false).Int(0).Int(-1).Bool(true).Int(-1).ToArray(),
                     _ => reply.ToArray(),
                 };
             },
