@@ -11,13 +11,18 @@ namespace Quorate.Hosts.Http;
 /// <param name="local">The address of this machine to which the caller has connected.</param>
 internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAddress local)
 {
+    /// <summary>The server's queries, which tell whether the cluster is closed; null before startup.</summary>
+    public KernelQueries? Queries { get; init; }
+
+    private bool RequiresAuthentication =>
+        options.Settings is { RequiredSchemes.Count: > 0 } or { RequiresVerifiedIdentity: true } || Queries is { IsClusterClosed: true };
+
     /// <summary>Returns an error message if the caller may not see the requested data, or null if access is allowed.</summary>
     /// <param name="word">
     /// The four-letter word that exposes the same data and must therefore be whitelisted, or null if any client can read the data.
     /// </param>
     public string? Refusal(string? word = null) =>
-        options.Settings is { RequiredSchemes.Count: > 0 } or { RequiresVerifiedIdentity: true }
-            ? "This server requires authentication, which this port does not support. Use the quorate command."
+        RequiresAuthentication ? "This server requires authentication, which this port does not support. Use the quorate command."
         : options.Clients is null ? "This server requires TLS, which this port does not support. Use the quorate command."
         : !ReachesClientPort ? $"This server does not accept plaintext clients on {local}. Use the quorate command."
         : word is not null && !new FourLetterWords(options.Settings, options.Limits).IsAllowed(word)

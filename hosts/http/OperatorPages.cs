@@ -79,7 +79,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private HttpCaller CallerOf(HttpRequest request)
     {
         var local = request.HttpContext.Connection.LocalIpAddress!;
-        return new(options, server.PlainClients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local);
+        return new(options, server.PlainClients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local) { Queries = server.Queries };
     }
 
     /// <summary>

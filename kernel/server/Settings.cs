@@ -135,6 +135,12 @@ public sealed record Settings
     public bool RequiresVerifiedIdentity { get; init; }
 
     /// <summary>
+    /// Gets or initializes a value indicating whether this member agrees to open a closed cluster. A cluster is closed once all members
+    /// have <see cref="ClosedRoot"/> and <see cref="RequiresVerifiedIdentity"/>, and then enforces both until all members agree.
+    /// </summary>
+    public bool OpensCluster { get; init; }
+
+    /// <summary>
     /// Gets or initializes a value indicating whether a member without a leader serves reads to clients that accept a read-only server.
     /// </summary>
     public bool ReadOnlyMode { get; init; }

@@ -134,6 +134,7 @@ internal sealed class StatusCollector(
         own = own with { ClientLoad = await queries.Ask(HostReporter.ClientLoadOf) };
         own = own with { DegradedLinks = await queries.Ask(static server => server.DegradedLinks) };
         var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes, UsedBytes = used };
+        status = status with { Restraint = await queries.Ask(static server => server.Restraint) };
         var explained = status.Members.Select(member => member with { LastAttempt = MemberRules.LastAttempt(member, status) });
         status = status with { Members = await Task.WhenAll(explained.Select(member => WithLink(member, list))) };
         var awaited = await FindAwaited(report);
@@ -160,6 +161,7 @@ internal sealed class StatusCollector(
             .. ofMachine.Select(AtThisServer),
             SettingRules.RefusedSecret(status.Members),
             .. SettingRules.Differences(status.Members),
+            SettingRules.CheckClosure(status),
             .. SettingRules.CheckNonMembers(status, await access.Compare()),
             .. EnsembleRules.CheckLimits(report.Used, report.Limits, status.Members, nextLimits),
             .. CapacityRules.CheckState(report.Used, report.Limits),

@@ -180,7 +180,7 @@ internal static class ConfigKeys
         new("enforce.auth.enabled", "true: clients must authenticate with one of enforce.auth.schemes (false)",
             static (d, v) => d.EnforceAuth = v.Boolean()),
         new("quorate.closed", "true: clients need a verified identity, and only the superuser may change the root and /zookeeper (false)",
-            static (d, v) => d.IsClosed = v.Boolean()),
+            static (d, v) => d.Closed = v.Boolean()),
         new("quorate.digestFile", "file listing the digest identities that count as verified, one USER:HASH per line",
             static (d, v) => d.DigestFile = v.Text("a file")),
         new("enforce.auth.schemes", "comma-separated schemes for enforce.auth.enabled", Schemes),

@@ -46,7 +46,8 @@ internal sealed class ServerOptionsBuilder
     public List<string> SuperSasl { get; } = [];
     public bool CreatesFolders { get; set; } = true;
     public bool EnforceAuth { get; set; }
-    public bool IsClosed { get; set; }
+    public bool? Closed { get; set; }
+    public bool IsClosed => Closed is true;
     public string? DigestFile { get; set; }
     public string[] Schemes { get; set; } = [];
     public int? LeaderlessTimeout { get; set; }
@@ -188,6 +189,7 @@ internal sealed class ServerOptionsBuilder
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],
             ClosedRoot = IsClosed,
             RequiresVerifiedIdentity = IsClosed,
+            OpensCluster = Closed is false,
             // Read-only mode enables the isro command, because clients of a read-only server send it to find a server that accepts writes.
             FourLetterWordsAllowed = Settings.ReadOnlyMode ? [.. Settings.FourLetterWordsAllowed, "isro"] : Settings.FourLetterWordsAllowed,
         };

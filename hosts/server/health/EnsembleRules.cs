@@ -174,6 +174,8 @@ internal static class EnsembleRules
         var hasDataOfSingleServer = list is { IsReconfigured: false, Members.Count: 1 } && status.Self is not null;
         if (!hasDataOfSingleServer || options.Settings.Ensemble.Count <= 1 || options.Settings.MembersFile is not null)
             return null;
+        if (status.Restraint is Restraint.FormerStandalone)
+            return null;   // OwnProblem reports it
         return ProblemKinds.SingleServerData.At(
             status.Id,
             "This server is the only member despite its server lines, because its data comes from a standalone server.",
@@ -202,8 +204,15 @@ internal static class EnsembleRules
             return NotAMember(status);
         if (status.Leader is null && status.Members.Any(static member => member is { HasOtherEnsemble: true, Obstacle: null }))
             return AmongOtherEnsemble(status);
+        if (status.Restraint is Restraint.FormerStandalone)
+            return AwaitsMajorityOfLines(status);
         if (status.Missing is not null)
             return NoMajority(status);
+        if (status.Restraint is Restraint.LaxerRules)
+            return ProblemKinds.NotServing.At(
+                status.Id,
+                "This member is not serving clients, because it would admit some that the leader would not.",
+                "Set quorate.closed and skipACL as on the other members, and restart it.");
         if (status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader)
             return ProblemKinds.NotServing.At(
                 status.Id, "This member is not following the leader.", $"Run quorate status on member {leader.Id}.");
@@ -216,6 +225,11 @@ internal static class EnsembleRules
             return ProblemKinds.NotServing.At(status.Id, "This member has no leader and is serving only reads.");
         return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
     }
+
+    private static Problem AwaitsMajorityOfLines(ServerStatus status) => ProblemKinds.SingleServerData.At(
+        status.Id,
+        "This server's data comes from a standalone server. It serves no clients until a majority of its lines' voters has joined it.",
+        "To keep this data, start the others with empty data directories, and add them: quorate members add");
 
     private static Problem NotAMember(ServerStatus status)
     {

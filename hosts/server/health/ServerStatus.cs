@@ -64,6 +64,9 @@ internal sealed record ServerStatus
     [JsonIgnore]
     public bool IsConfiguredAsObserver { get; init; }
 
+    [JsonIgnore]
+    public Restraint Restraint { get; init; }
+
     /// <summary>This server's own entry in <c>Members</c>; null if it is not a member of a cluster.</summary>
     [JsonIgnore]
     public MemberStatus? Self => Members.FirstOrDefault(member => member.Id == Id);

@@ -26,6 +26,13 @@ internal static class SettingRules
         }
     }
 
+    /// <summary>Returns a problem if this member enforces a closed cluster's rules that its configuration lacks.</summary>
+    public static Problem? CheckClosure(ServerStatus status) => status.Restraint is not Restraint.ClosedWithoutKey ? null
+        : ProblemKinds.SettingsDiffer.At(
+            status.Id,
+            "The cluster is closed, but this member lacks quorate.closed=true. It still requires a verified identity.",
+            "Set that key and restart it. To open the cluster, set quorate.closed=false on all members.").WhileChanging("quorate.closed");
+
     /// <summary>Finds the first member whose secret another does not accept. This never happens during a correct secret rotation.</summary>
     public static Problem? RefusedSecret(IReadOnlyList<MemberStatus> members)
     {

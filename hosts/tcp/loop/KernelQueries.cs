@@ -9,12 +9,16 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
 {
     /// <summary>The pending queries. Each is called with the server, or with null if the server has stopped.</summary>
     private readonly ConcurrentQueue<Action<Server?>> _waiting = new();
+    private volatile bool _isClusterClosed;
 
     /// <summary>
     /// The request counters of the operators who are currently monitoring traffic. Each client request is added to all of them. Kernel
     /// thread only.
     /// </summary>
     public List<RequestCounts> Counts { get; } = [];
+
+    /// <summary>Whether the cluster was closed at the end of the last batch. Any thread may read it.</summary>
+    public bool IsClusterClosed => _isClusterClosed;
 
     /// <summary>Reads a value on the kernel thread.</summary>
     /// <exception cref="ServerEndedException">The server has ended.</exception>
@@ -76,6 +80,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     /// <summary>Runs one pending query, so that clients are served between queries. Kernel thread only.</summary>
     public void Answer(Server server)
     {
+        _isClusterClosed = server.Machine.IsClosed;
         if (!_waiting.TryDequeue(out var query))
             return;
         query(server);

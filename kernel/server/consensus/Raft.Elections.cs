@@ -12,12 +12,18 @@ namespace Quorate.Kernel.Consensus;
 /// </remarks>
 internal sealed partial class Raft
 {
+    /// <summary>How many elections a candidate of <see cref="Candidacy.LastResort"/> leaves to the other members.</summary>
+    private const int YieldedElections = 3;
+
+    private int _timeoutsWithoutLeader;
     private Term _durableTerm;
     private ServerId _durableVote;
     // True while the response that grants the vote to VotedFor is held back, because the vote is not durable yet.
     private bool _votePending;
     private bool _isPreVoting, _isForced;
     private Vote _preVote, _vote;           // this member's votes for itself
+
+    public Candidacy Candidacy { get; set; }
 
     /// <summary>Whether the term or the vote has changed since <see cref="HardStateSubmitted"/>.</summary>
     public bool HardStateChanged { get; private set; }
@@ -80,7 +86,7 @@ internal sealed partial class Raft
         {
             var hasUsableLog = IsIntact && !IsImporting && !IsImportRejected;
             var keepsApplying = !HasMembershipToApply && !CannotApply;
-            return hasUsableLog && keepsApplying && MayBeNeeded;
+            return hasUsableLog && keepsApplying && MayBeNeeded && Candidacy is not Candidacy.Never;
         }
     }
 
@@ -112,7 +118,8 @@ internal sealed partial class Raft
             ResetElectionTimer(now);
         if (NeedsRepair)
             RequestRepair(effects);
-        if (!MayCampaign || IsDiskStuck(now))
+        var yieldsToOthers = Candidacy is Candidacy.LastResort && ++_timeoutsWithoutLeader <= YieldedElections;
+        if (!MayCampaign || yieldsToOthers || IsDiskStuck(now))
             return;
         _isPreVoting = true;
         _isForced = false;
@@ -336,6 +343,7 @@ internal sealed partial class Raft
             _trace.Log(LogSeverity.Information, 0, $"Following member {from}, the leader of term {Term}.");
         }
         _isPreVoting = false;
+        _timeoutsWithoutLeader = 0;
         _electionTimer.Restart(now.Instant);
     }
 }

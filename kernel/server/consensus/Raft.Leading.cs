@@ -281,6 +281,7 @@ internal sealed partial class Raft
         if (response.Matched > Log.Last || response.Received > Log.Last || response.Round > _rounds.Current)
             return;   // invalid: it acknowledges an entry or round that this leader never sent
         peer.Placement.RecordResponse(response);
+        peer.Wish = response.Wish;
         RecordHeard(peer, now);
         var hasCounted = peer.Counts;
         UpdateRepair(peer, response);

@@ -33,7 +33,7 @@ internal sealed partial class Front
         _watchTable = new(random.Next());
         Connections = new(settings, limits, _watchTable, Statistics, trace);
         Replies = new(machine.Tree, limits);
-        _authentication = new(settings, limits, Connections, Statistics, audit);
+        _authentication = new(settings, limits, machine, Connections, Statistics, audit);
         Budget = new(settings, limits, Connections, _authentication, _watchTable, Replies);
         TouchReports = new(incarnation, Connections.IsReplaced);
         Touches = new(replication, machine, Expiry, TouchReports);

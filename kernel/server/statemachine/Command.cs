@@ -78,6 +78,10 @@ internal enum ReplicatedSettings : ushort
     Sasl = 64,
     /// <summary>Whether new sessions get the password that ZooKeeper would give them, so that they survive a return to ZooKeeper.</summary>
     RollbackWindow = 128,
+    /// <summary>Whether the cluster is closed from this entry on, whatever its members' settings are. It changes no outcome.</summary>
+    Closed = 256,
+    /// <summary>Whether all members have agreed to end <see cref="Closed"/>. It changes no outcome.</summary>
+    Opened = 512,
 }
 
 /// <summary>Identifies one run of a member by its disk id and by how many times it has started on that disk.</summary>

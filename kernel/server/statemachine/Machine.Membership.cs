@@ -43,6 +43,9 @@ internal sealed partial class Machine
     public ReadOnlySpan<byte> MembershipIn(ulong ensemble) =>
         ensemble == Ensemble || ensemble == EnsembleId.ProvisionalOf(Ensemble) ? _membership : [];
 
+    /// <summary>Returns whether a reconfig has changed the membership of the cluster with the given id.</summary>
+    public bool IsReconfiguredIn(ulong ensemble) => IsReconfigured && !MembershipIn(ensemble).IsEmpty;
+
     /// <summary>The id of the cluster that the stored membership belongs to.</summary>
     public ulong Ensemble { get; private set; }
 
@@ -73,10 +76,11 @@ internal sealed partial class Machine
     }
 
     /// <summary>Whether a connection's identities may change the configuration.</summary>
-    public bool MayReconfigure(ReadOnlySpan<byte> identities, bool skipAcl, bool isClosed)
+    public bool MayReconfigure(ReadOnlySpan<byte> identities, ReplicatedSettings rules)
     {
-        if (isClosed)
+        if ((rules & ReplicatedSettings.ClosedRoot) != 0)
             return Access.IsSuper(Tree.Acls, identities);
+        var skipAcl = (rules & ReplicatedSettings.SkipAcl) != 0;
         return Access.Allows(Tree.Acls, Tree.AclOf(Tree.Find(SystemNodes.Config)), Permissions.Write, identities, skipAcl);
     }
 

@@ -17,7 +17,7 @@ internal sealed partial class Machine
     /// <summary>Begins a snapshot of the current state; <c>Tree.Advance</c> continues it until it is complete.</summary>
     public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)
     {
-        WriteCounters(sink.Record(CountersLength));
+        WriteCounters(sink);
         if (WritesAreStopped)
             sink.Record(1)[0] = WritesStoppedTag;
         var member = 0;
@@ -98,6 +98,7 @@ internal sealed partial class Machine
         Zxid = new(term, 0);
         _members = new();
         WritesAreStopped = false;
+        AppliedSettings = null;
         ForgetMembership();
         var sessions = Sessions.Count;
         var ephemerals = Tree.EphemeralCount;
@@ -137,14 +138,18 @@ internal sealed partial class Machine
         _ => 1,
     };
 
-    private void WriteCounters(Span<byte> record)
+    /// <remarks>The last field, the applied settings, is optional. A release that does not know it ignores it.</remarks>
+    private void WriteCounters(ISnapshotSink sink)
     {
+        var record = sink.Record(AppliedSettings is null ? CountersLength : CountersLength + sizeof(ushort));
         record[0] = CountersTag;
         BinaryPrimitives.WriteUInt64LittleEndian(record[1..], AppliedIndex.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(record[9..], AppliedTerm.Value);
         BinaryPrimitives.WriteInt64LittleEndian(record[13..], AppliedTime.Milliseconds);
         BinaryPrimitives.WriteInt64LittleEndian(record[21..], Zxid.Value);
         _limits.Write(record[29..]);
+        if (AppliedSettings is { } settings)
+            BinaryPrimitives.WriteUInt16LittleEndian(record[CountersLength..], (ushort)settings);
     }
 
     private void ReadCounters(ReadOnlySpan<byte> record)
@@ -154,6 +159,8 @@ internal sealed partial class Machine
         AppliedTime = new(BinaryPrimitives.ReadInt64LittleEndian(record[12..]));
         Zxid = new(BinaryPrimitives.ReadInt64LittleEndian(record[20..]));
         StoreLimits(ReplicatedLimits.Read(record[28..]));
+        if (BinaryPrimitives.TryReadUInt16LittleEndian(record[(28 + ReplicatedLimits.Length)..], out var settings))
+            AppliedSettings = (ReplicatedSettings)settings;
     }
 
     /// <remarks>

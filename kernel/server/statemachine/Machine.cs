@@ -46,6 +46,15 @@ internal sealed partial class Machine
     public ReplicatedLimits Limits => _limits;
 
     /// <summary>
+    /// The settings of the last applied entry, with <see cref="ReplicatedSettings.Closed"/> if an entry has closed the cluster and none has
+    /// opened it since. Null if they are unknown. They are not part of the digest, because the snapshots of some releases omit them.
+    /// </summary>
+    public ReplicatedSettings? AppliedSettings { get; private set; }
+
+    /// <summary>Whether the cluster is closed: every member requires a verified identity, whatever its own settings are.</summary>
+    public bool IsClosed => (AppliedSettings.GetValueOrDefault() & ReplicatedSettings.Closed) != 0;
+
+    /// <summary>
     /// The limit that the last applied entry exceeded; default if none. It is only for reporting, and does not affect how later entries are
     /// applied.
     /// </summary>
@@ -112,6 +121,8 @@ internal sealed partial class Machine
         AppliedIndex = entry.Index;
         AppliedTerm = entry.Term;
         AppliedTime = entry.Time;
+        var staysClosed = IsClosed && (command.ReplicatedSettings & ReplicatedSettings.Opened) == 0;
+        AppliedSettings = staysClosed ? command.ReplicatedSettings | ReplicatedSettings.Closed : command.ReplicatedSettings;
         return outcome;
     }
 

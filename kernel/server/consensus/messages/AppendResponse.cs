@@ -24,8 +24,12 @@ internal enum ResponseFlags : byte
     Unreliable = 8,
     /// <summary>The follower is disconnected from at least one voter.</summary>
     LacksVoters = 16,
-    /// <summary>The member cannot apply entries, and would refuse the leadership.</summary>
-    CannotApply = 32,
+    /// <summary>The member should not become the leader: it cannot apply entries, or its <see cref="Candidacy"/> is not normal.</summary>
+    CannotLead = 32,
+    /// <summary>The member has quorate.closed=true.</summary>
+    WantsClosed = 64,
+    /// <summary>The member has quorate.closed=false.</summary>
+    WantsOpen = 128,
 }
 
 /// <summary>The body of a follower's response to appends and heartbeats. It is cumulative, so one response covers a whole batch.</summary>
@@ -34,6 +38,7 @@ internal readonly record struct AppendResponse
     public const int Bytes = 1 + 1 + AcknowledgedEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
 
     public ResponseFlags Flags { get; init; }
+    public AccessWish Wish => (AccessWish)(Flags & (ResponseFlags.WantsClosed | ResponseFlags.WantsOpen));
     /// <summary>The member's advertised leadership priority.</summary>
     public int Priority { get; init; }
     /// <summary>The last entry up to which the log agrees with the leader's and is flushed.</summary>

@@ -146,7 +146,7 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, Link
     /// membership change, because it could not lead afterwards. Later changes need no check: none can start during a transfer.
     /// </summary>
     private bool CanLead(Peer peer) =>
-        peers.Membership.KeepsVote(peer.Id) && peer.CountedMatch > LogIndex.Zero && !peer.Placement.CannotApply;
+        peers.Membership.KeepsVote(peer.Id) && peer.CountedMatch > LogIndex.Zero && !peer.Placement.CannotLead;
 
     private bool IsHealthy(Peer peer, Instant now)
     {

@@ -32,6 +32,9 @@ internal sealed class Peer(Member member, Settings settings, Limits limits)
 
     public PlacementState Placement { get; } = new();
 
+    /// <summary>The wish in the peer's last response to this leader on the current link.</summary>
+    public AccessWish Wish { get; set; }
+
     public LinkQuality Link { get; set; } = new();
 
     public AcknowledgedEntries Acknowledged { get; } = new();
@@ -61,5 +64,6 @@ internal sealed class Peer(Member member, Settings settings, Limits limits)
     {
         Sync.Reset();
         Placement.RestartStabilization();
+        Wish = AccessWish.None;
     }
 }

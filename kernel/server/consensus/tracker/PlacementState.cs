@@ -28,8 +28,8 @@ internal sealed class PlacementState
     /// <summary>Whether the follower is disconnected from at least one voter.</summary>
     public bool LacksVoters => (_flags & ResponseFlags.LacksVoters) != 0;
 
-    /// <summary>Whether the follower cannot apply entries, and would refuse the leadership.</summary>
-    public bool CannotApply => (_flags & ResponseFlags.CannotApply) != 0;
+    /// <inheritdoc cref="ResponseFlags.CannotLead"/>
+    public bool CannotLead => (_flags & ResponseFlags.CannotLead) != 0;
 
     public void RecordResponse(in AppendResponse response)
     {

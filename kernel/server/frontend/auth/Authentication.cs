@@ -1,3 +1,5 @@
+using Quorate.Kernel.StateMachine;
+
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>Handles auth and SASL packets, and enforces the required authentication schemes (docs/protocol.md#authentication).</summary>
@@ -6,7 +8,7 @@ namespace Quorate.Kernel.Frontend;
 /// requests, and carry zxid 0.
 /// </remarks>
 internal sealed class Authentication(
-    Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
+    Settings settings, Limits limits, Machine machine, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
     /// <summary>
     /// The maximum number of auth and SASL packets that a client may send before it is authenticated. It is low enough that all the replies
@@ -14,12 +16,16 @@ internal sealed class Authentication(
     /// </summary>
     public const int LoginPacketsMax = 64;
 
+    private const string UnlistedDigest = "its digest has the wrong password or a user that is not in quorate.digestFile (quorate.closed)";
+
     private readonly AuthenticationProviders _providers = new(settings);
     private readonly byte[][] _required = AuthenticationProviders.Encode(settings.RequiredSchemes);
     private readonly bool _requiresSasl = settings.RequiredSchemes.Exists(IsSasl);
     private readonly bool _toleratesFailedSasl = settings.ServesAfterFailedSasl && !settings.RequiredSchemes.Exists(IsSasl);
     private readonly byte[][]? _ensembleNames = settings.EnsembleNames is { } names ? AuthenticationProviders.Encode(names) : null;
     private readonly Arena _proven = new(256, 64 << 10);
+
+    private bool RequiresVerifiedIdentity => settings.RequiresVerifiedIdentity || machine.IsClosed;
 
     /// <summary>Sets the initial identities of a connection: its address and the identities that the host has verified.</summary>
     /// <returns>False if they exceed <see cref="Limits.IdentityBytes"/>.</returns>
@@ -67,7 +73,11 @@ internal sealed class Authentication(
         {
             statistics.AuthFailures++;
             audit.Authenticated(connection, _proven.Written, request.Scheme, ErrorCode.AuthFailed);
-            Refuse(connection, xid, ErrorCode.AuthFailed, fault, effects);
+            // A member that lacks quorate.closed may lack the digest file too. Without a reply, the client tries its next server.
+            if (fault is UnlistedDigest && !settings.RequiresVerifiedIdentity)
+                connections.Refuse(connection, fault, effects);
+            else
+                Refuse(connection, xid, ErrorCode.AuthFailed, fault, effects);
             return;
         }
         var isNewlyListed = isListed && TryAddListed(connection, request.Credentials);
@@ -112,7 +122,7 @@ internal sealed class Authentication(
     public void RefuseRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
     {
         audit.Refused(connection, header.Op, record, ErrorCode.SessionClosedRequireSaslAuth);
-        var key = settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes";
+        var key = RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes";
         var fault = $"it sent a request before authentication ({key})";
         Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
     }
@@ -125,12 +135,12 @@ internal sealed class Authentication(
         if (_proven.Length > limits.IdentityBytes)
             return TooManyIdentities;
         if (isUnlistedDigest && LacksVerifiedIdentity(connection, new(_proven.Written)))
-            return "its digest has the wrong password or a user that is not in quorate.digestFile (quorate.closed)";
+            return UnlistedDigest;
         return null;
     }
 
     private bool LacksVerifiedIdentity(Connection connection, Identities identities) =>
-        settings.RequiresVerifiedIdentity && connection.Login.ListedDigests.Length == 0
+        RequiresVerifiedIdentity && connection.Login.ListedDigests.Length == 0
         && !identities.HasScheme(Schemes.X509) && !identities.HasScheme(Schemes.Sasl) && !identities.HasScheme(Schemes.Super);
 
     private static bool TryAddListed(Connection connection, ReadOnlySpan<byte> id)

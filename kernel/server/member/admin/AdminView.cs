@@ -19,7 +19,7 @@ internal sealed class AdminView(
     public TimeSpan Uptime => context.Now.Instant - _startedAt;
 
     /// <inheritdoc/>
-    public bool IsServing => lifecycle.IsServing;
+    public bool IsServing => lifecycle.IsServing && !lifecycle.IsExcluded;
 
     /// <inheritdoc/>
     public bool IsReadOnly => lifecycle.IsReadOnly;

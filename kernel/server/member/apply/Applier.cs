@@ -43,6 +43,7 @@ internal sealed class Applier(
     {
         HasBlockedEntries = false;
         _foreignAudits.ReportAbsentMembers();
+        servingRules.CompareAccessRules(effects);
         while (_raft.Applied < _raft.Committed && !IsBatchFull)
         {
             _waitsForSnapshot = context.Machine.Tree.IsSnapshotBehind;
@@ -57,7 +58,6 @@ internal sealed class Applier(
             }
             incarnation.RestartIfForgotten(command, effects);
             incarnation.RestartIfDisplaced(command, effects);
-            servingRules.CompareAccessRules(command, effects);
             if (!context.Front.Pipeline.MayApply(command))
             {
                 HasBlockedEntries = true;

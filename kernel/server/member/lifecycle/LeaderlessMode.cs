@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// persists they are closed, because many clients try another address only then. In read-only mode, the member keeps serving reads to
 /// clients that accept a read-only server.
 /// </summary>
-internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
+internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle lifecycle, AccessPolicy access)
 {
     /// <summary>The number of election timeouts without a leader before read-only mode begins; longer than an election takes.</summary>
     private const int ReadOnlyElectionTimeouts = 4;
@@ -82,7 +82,8 @@ internal sealed partial class LeaderlessMode(ServerContext context, Lifecycle li
     {
         // Serve no reads during a takeover from ZooKeeper: the imported state may be incomplete, or differ between members.
         var hasAgreedState = lifecycle.IsInEnsemble && !lifecycle.IsTakingOver;
-        var mayBeReadOnly = hasAgreedState && lifecycle.Standing is Standing.Member && lifecycle.State is ServerState.Looking;
+        var isVettedMember = lifecycle.Standing is Standing.Member && !access.IsUnvetted;
+        var mayBeReadOnly = hasAgreedState && isVettedMember && lifecycle.State is ServerState.Looking;
         var hasFoundLeaderInTime = _raft.Leader != default && !lifecycle.IsReadOnly;
         if (!mayBeReadOnly || hasFoundLeaderInTime)
             _leaderlessSince = Instant.Never;

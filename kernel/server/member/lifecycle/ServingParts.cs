@@ -6,12 +6,18 @@ internal sealed class ServingParts
     public ServingParts(ServerContext context, Lifecycle lifecycle)
     {
         Warnings = new(context, lifecycle);
-        Rules = new(context, lifecycle);
-        Leaderless = new(context, lifecycle);
+        Access = new(context);
+        FormerStandalone = new(context);
+        Rules = new(context, lifecycle, Access, FormerStandalone);
+        Leaderless = new(context, lifecycle, Access);
         Readiness = new(context, lifecycle);
     }
 
     public OperatorWarnings Warnings { get; }
+
+    public AccessPolicy Access { get; }
+
+    public FormerStandalone FormerStandalone { get; }
 
     public ServingRules Rules { get; }
 

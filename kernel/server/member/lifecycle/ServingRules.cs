@@ -1,5 +1,4 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Members;
 
@@ -9,11 +8,10 @@ namespace Quorate.Kernel.Members;
 /// leader's no-op entry, and has caught up. A lagging member is therefore not ready, and a rolling restart waits for it before it stops the
 /// next member. No member serves before a takeover has ended. A member that is alone does not suspend serving for lack of a leader.
 /// </remarks>
-internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
+internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle, AccessPolicy access, FormerStandalone formerStandalone)
 {
     private readonly Raft _raft = context.Raft;
     private readonly bool _hasObserverLine = context.Settings.HasObserverLine();
-    private bool _hasJoinedWithLaxerRules;
 
     /// <summary>
     /// Whether this member is a follower that has applied the current leader's no-op entry, and therefore every write acknowledged in
@@ -22,7 +20,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     public bool FollowsEstablishedLeader =>
         _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !lifecycle.IsTakingOver;
 
-    private bool IsCaughtUpFollower => FollowsEstablishedLeader && !lifecycle.IsExcluded && _raft.Applied >= _raft.CatchUpTarget;
+    private bool IsCaughtUpFollower => FollowsEstablishedLeader && _raft.Applied >= _raft.CatchUpTarget;
 
     /// <summary>
     /// Whether this server may serve clients before it is added to the cluster. That is allowed for an observer, and with reconfigEnabled,
@@ -37,6 +35,8 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
         if (lifecycle.IsStoppingOrStopped || lifecycle.IsTakingOver)
             return;
         lifecycle.BeginServing();
+        if (lifecycle.IsExcluded)
+            return;
         context.Trace.Log(LogSeverity.Information, 0,
             $"Serving: leading term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
     }
@@ -44,13 +44,12 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     /// <summary>Starts or suspends serving clients, according to the current membership, leader and apply progress.</summary>
     public void Update(Effects effects)
     {
-        // A leader's access rules are the cluster's. If all members stayed excluded, no client could open the session that shows this.
-        if (_raft.Role == Role.Leader)
-            _hasJoinedWithLaxerRules = false;
+        access.Update(isCaughtUp: _raft.IsEstablishedLeader || IsCaughtUpFollower, effects);
+        formerStandalone.Update();
         UpdateStanding(effects);
         if (lifecycle.IsTakingOver)
             return;
-        var mayServe = _raft.IsEstablishedLeader || IsCaughtUpFollower;
+        var mayServe = _raft.IsEstablishedLeader || (IsCaughtUpFollower && !lifecycle.IsExcluded);
         if (lifecycle.IsServing && !mayServe && !_raft.IsAlone)
             lifecycle.SuspendServing();
         else if (lifecycle.State is ServerState.Looking && mayServe)
@@ -66,41 +65,26 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     }
 
     /// <summary>
-    /// Stops a server that is waiting to join from serving clients if its authentication or ACL settings are more permissive than the
-    /// leader's. Each CreateSession or Attach entry carries the leader's settings, so this check runs before any client is served.
+    /// Stops serving if new entries show that this server's access rules are too lax. Call it before they are applied, because one of them
+    /// may open a session here.
     /// </summary>
-    /// <remarks>
-    /// The server stays excluded after it is added, because with TLS <c>quorate members add</c> can check its settings only then. Other
-    /// members are not excluded, because their settings differ from the leader's during a rolling restart.
-    /// </remarks>
-    public void CompareAccessRules(in Command command, Effects effects)
+    public void CompareAccessRules(Effects effects)
     {
-        if (command.Kind is not (CommandKind.CreateSession or CommandKind.Attach))
-            return;
-        var opensClosedCluster = (command.ReplicatedSettings & ReplicatedSettings.ClosedRoot) != 0 && !context.Settings.ClosedRoot;
-        var skipsEnforcedAcls = (command.ReplicatedSettings & ReplicatedSettings.SkipAcl) == 0 && context.Settings.SkipAcl;
-        if (!opensClosedCluster && !skipsEnforcedAcls)
-        {
-            _hasJoinedWithLaxerRules = false;
-            return;
-        }
-        if (_hasJoinedWithLaxerRules || !_raft.IsJoiner)
-            return;
-        _hasJoinedWithLaxerRules = true;
-        context.Trace.Log(LogSeverity.Warning, 0,
-            "This server would admit clients that the leader would not. Set quorate.closed and skipACL as on the members, and restart it.");
-        UpdateStanding(effects);
+        if (access.IsLaxer)
+            UpdateStanding(effects);
     }
 
     private void UpdateStanding(Effects effects)
     {
-        var standing = _hasJoinedWithLaxerRules ? Standing.Excluded
+        var isHeldBack = access.IsLaxer || formerStandalone.IsWaiting;   // both log their own reason
+        var standing = isHeldBack ? Standing.Excluded
             : !lifecycle.IsInEnsemble || _raft.IsMember ? Standing.Member
             : _raft.IsJoiner && MayServeAsJoiner ? Standing.Joiner
             : Standing.Excluded;
         if (standing == lifecycle.Standing)
             return;
-        LogStanding(standing);
+        if (!isHeldBack)
+            LogStanding(standing);
         lifecycle.SetStanding(standing, effects);
     }
 

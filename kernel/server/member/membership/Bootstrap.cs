@@ -343,6 +343,9 @@ internal sealed class Bootstrap(
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
         // Never lower the format version: restored data keeps its version, even if another member does not support it.
         var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
+        var isFounder = BootstrapAgreement.IdOf(membership) == ensemble && membership.Includes(_settings.Id, state.DiskId);
+        if (!isFounder)
+            state = state with { Marks = state.Marks | DiskMarks.Unvetted };
         context.HardState.Write(
             HardStateChange.Ensemble,
             state with { Ensemble = ensemble, Term = term, Membership = membership.Encode(), RepairTarget = waitsFor },

@@ -7,7 +7,7 @@ internal sealed class ProposalParts
     {
         Forwarder = new(context, lifecycle, readIndex, serving.Warnings);
         PendingReconfig = new(context.Settings);
-        Proposer = new(context, lifecycle, Forwarder, readIndex, PendingReconfig, serving.Warnings);
+        Proposer = new(context, lifecycle, Forwarder, readIndex, PendingReconfig, serving.Warnings, serving.Access);
         Housekeeping = new(context, lifecycle, serving.Rules, Proposer);
         LogWriter = new(context, Forwarder);
         TermWriter = new(context.Raft, context.HardState, context.Clock, lifecycle);
