@@ -100,11 +100,12 @@ internal static class ConfigKeys
         new("secureClientPortAddress", "local address or hostname to listen on with TLS",
             static (d, v) => d.SecureClientPortAddress = v.Text("a local address or hostname")),
         new("clientPortListenBacklog", "maximum connections waiting to be accepted; -1 for the system default",
-            static (d, v) => d.Backlog = v.Number(-1, int.MaxValue, "or -1 for the system default")),
+            static (d, v) => d.Backlog = d.Nearest(v, -1, int.MaxValue, "connections")),
         Limit("maxClientCnxns", "maximum connections per client address (60); 0 for no limit",
-            -1, int.MaxValue, "0 for no limit", static (l, n) => l with { ConnectionsPerAddress = (int)Math.Max(0, n) }),
+            int.MinValue, int.MaxValue, "0 for no limit", static (l, n) => l with { ConnectionsPerAddress = (int)Math.Max(0, n) }),
         Limit("maxCnxns", "maximum total connections; 0 for a memory-based limit",
-            0, 1_000_000, "0 for a memory-based limit", static (l, n) => l with { Connections = n > 0 ? (int)n : l.Connections }),
+            int.MinValue, int.MaxValue, "0 for a memory-based limit",
+            static (l, n) => l with { Connections = n > 0 ? (int)Math.Min(n, 1_000_000) : l.Connections }),
         new("tickTime", "base unit for session timeouts, in milliseconds (3000 with a zoo.cfg, otherwise 2000)",
             static (d, v) => d.TickTime = v.Number(1, Day, "milliseconds")),
         new("minSessionTimeout", "milliseconds (2 ticks); -1 for the default", static (d, v) => d.MinSessionTimeout = Timeout(v)),
@@ -114,18 +115,18 @@ internal static class ConfigKeys
         Limit("globalOutstandingLimit", "maximum outstanding requests in total; at the limit, the server stops reading from clients",
             1, int.MaxValue, "requests", static (l, n) => l with { RequestsOutstanding = (int)n }),
         .. OwnLimits,
-        Setting("snapCount", "writes between snapshots (100000)",
-            static (s, v) => s with { SnapshotEveryEntries = v.Number(2, int.MaxValue, "writes") }),
+        new("snapCount", "writes between snapshots (100000)",
+            static (d, v) => d.Settings = d.Settings with { SnapshotEveryEntries = d.Nearest(v, 2, int.MaxValue, "writes") }),
         Setting("snapSizeLimitInKb", "kilobytes of journal between snapshots; 0 or less for no limit",
             static (s, v) => s with { SnapshotEveryBytes = BytesOrNoLimit(v) }),
         new("preAllocSize", "kilobytes reserved for each journal segment (65536)",
-            static (d, v) => d.SegmentKilobytes = v.Number(1, 16 << 20, "kilobytes")),
+            static (d, v) => d.Settings = d.Settings with { SegmentBytes = SegmentKilobytes(d, v) * 1024L }),
         new("autopurge.snapRetainCount", "snapshots to keep (3, the minimum)",
-            static (d, v) => d.SnapshotsKept = v.Number(1, 1000, "snapshots")),
+            static (d, v) => d.Settings = d.Settings with { SnapshotsKept = d.Nearest(v, 3, 1000, "snapshots") }),
         Setting("forceSync", "yes: writes are on disk before they are acknowledged; no: a crash may lose the latest writes",
             static (s, v) => s with { FlushBeforeReply = v.Value is "true" or "" || v.YesOrNo() }),
         new("fsync.warningthresholdms", "threshold in milliseconds for logging a flush as slow (1000)",
-            static (d, v) => d.SlowFlush = v.Number(0, int.MaxValue, "milliseconds")),
+            static (d, v) => d.SlowFlush = d.Nearest(v, 0, int.MaxValue, "milliseconds")),
         Setting("4lw.commands.whitelist", "comma-separated four-letter words to enable; * for all (srvr)",
             // Always add srvr to a non-empty list, as ZooKeeper does because zkServer.sh depends on it.
             static (s, v) => s with { FourLetterWordsAllowed = v.List() is [_, ..] words ? [.. words.Union(["srvr"])] : [] }),
@@ -301,7 +302,24 @@ internal static class ConfigKeys
     }
 
     private static long BytesOrNoLimit(ConfigValue value) =>
-        value.Number(int.MinValue, int.MaxValue, "kilobytes, 0 or less for no limit") is > 0 and var size ? size * 1024L : long.MaxValue;
+        value.Number("kilobytes, 0 or less for no limit") is > 0 and <= int.MaxValue and var size ? size * 1024L : long.MaxValue;
+
+    /// <summary>
+    /// Reads preAllocSize. ZooKeeper's manual gives its default as 64M, and its files are sparse, so a size in bytes goes unnoticed there.
+    /// Here it would fill the disk.
+    /// </summary>
+    private static int SegmentKilobytes(ServerOptionsBuilder draft, ConfigValue value)
+    {
+        const int Least = 4096, Most = 1 << 20;
+        if (Regex.Match(value.Value, "(?i)^([0-9]{1,6}) ?M(i?B)?$") is { Success: true } megabytes)
+            return draft.Nearest(InKilobytes(int.Parse(megabytes.Groups[1].Value, CultureInfo.InvariantCulture) << 10), Least, Most, "KiB");
+        if (value.Number("kilobytes") is not (> Most and var bytes))
+            return draft.Nearest(value, Least, Most, "KiB");
+        draft.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key}={value.Value} is read as bytes, because KiB would exceed 1 GiB.");
+        return draft.Nearest(InKilobytes(bytes >> 10), Least, Most, "KiB");
+
+        ConfigValue InKilobytes(long number) => value with { Value = number.ToString(CultureInfo.InvariantCulture) };
+    }
 
     private static int Port(ConfigValue value) => value.Number(0, 65_535, "0 for none");
 

@@ -39,6 +39,12 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
             ? number
             : throw Refused(string.Create(CultureInfo.InvariantCulture, $"expected a whole number from {min} to {max} ({what})"));
 
+    /// <summary>Reads any integer; <paramref name="what"/> describes it in the error message.</summary>
+    public long Number(string what) =>
+        long.TryParse(Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw Refused($"expected a whole number ({what})");
+
     /// <summary>Reads a number of bytes, decimal or hexadecimal with 0x, as Java reads system properties.</summary>
     public int Bytes(int min, int max)
     {
@@ -67,9 +73,12 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused($"expected {what}");
 
     /// <summary>Reads the path of a folder.</summary>
-    public string Folder() => Value.Length <= ConfigFiles.FolderLengthMax
-        ? Text("a directory path")
-        : throw Refused($"expected a path of at most {ConfigFiles.FolderLengthMax} characters");
+    public string Folder()
+    {
+        if (Value.Length > ConfigFiles.FolderLengthMax)
+            throw Refused($"expected a path of at most {ConfigFiles.FolderLengthMax} characters");
+        return MisreadPaths.Fault(Key, Text("a directory path")) is { } fault ? throw Refused(fault) : Value;
+    }
 
     /// <summary>The value as a file path; empty if it is not a valid path.</summary>
     public string FilePath => JavaPath.Contains('\0', StringComparison.Ordinal) ? "" : JavaPath;

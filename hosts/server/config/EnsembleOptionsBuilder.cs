@@ -290,7 +290,8 @@ internal sealed class EnsembleOptionsBuilder
         string text;
         try
         {
-            text = ConfigFiles.ReadFile(path).Trim();
+            // As in ZooKeeper, only the first line counts.
+            text = ConfigFiles.ReadFile(path).TrimStart().Split('\n', '\r')[0].TrimEnd();
         }
         catch (StartRefusedException e) when (e.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {

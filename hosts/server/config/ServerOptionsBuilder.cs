@@ -5,9 +5,6 @@ namespace Quorate.Hosts.Embedded;
 /// </summary>
 internal sealed class ServerOptionsBuilder
 {
-    private const int SegmentKilobytesMin = 4096;
-    private const int SnapshotsKeptMin = 3;
-
     /// <summary>The extra bytes that a peer frame needs in order to carry the largest client request.</summary>
     private const int PeerFrameRoom = 64 << 10;
 
@@ -35,8 +32,6 @@ internal sealed class ServerOptionsBuilder
     public int? MinSessionTimeout { get; set; }
     public int? MaxSessionTimeout { get; set; }
     public int? FrameBytes { get; set; }
-    public int? SegmentKilobytes { get; set; }
-    public int? SnapshotsKept { get; set; }
     public int? SlowFlush { get; set; }
     public bool Audit { get; set; }
     public bool X509Scheme { get; set; }
@@ -63,6 +58,19 @@ internal sealed class ServerOptionsBuilder
     public List<Func<Limits, Limits>> LimitChanges { get; } = [];
 
     public void AddNote(LogLevel level, string text) => _notes.Add(new(level, text));
+
+    /// <summary>
+    /// Reads a tuning value, and replaces it with the nearest supported one. ZooKeeper starts with any number for such a key.
+    /// </summary>
+    public int Nearest(ConfigValue value, int min, int max, string unit)
+    {
+        var number = value.Number(unit);
+        var nearest = (int)Math.Clamp(number, min, max);
+        if (nearest != number)
+            AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture,
+                $"{value.Origin}: {value.Key} is too {(number < min ? "small" : "large")}; using {nearest} {unit}."));
+        return nearest;
+    }
 
     /// <summary>Builds the options.</summary>
     /// <exception cref="StartRefusedException">A value is missing, or two keys contradict each other.</exception>
@@ -175,10 +183,6 @@ internal sealed class ServerOptionsBuilder
             MaxSessionTimeout = longest,
             HeartbeatInterval = heartbeat,
             LeaderlessTimeout = leaderless,
-            SnapshotsKept = AtLeast(SnapshotsKept, SnapshotsKeptMin, "autopurge.snapRetainCount", "snapshots") ?? Settings.SnapshotsKept,
-            SegmentBytes = AtLeast(SegmentKilobytes, SegmentKilobytesMin, "preAllocSize", "kilobytes") is { } segment
-                ? (long)segment << 10
-                : Settings.SegmentBytes,
             StandaloneEnabled = Ensemble.StandaloneEnabled,
             Autopilot = Ensemble.Autopilot is not null,
             MembersFile = Ensemble.MembersFile,
@@ -311,14 +315,6 @@ internal sealed class ServerOptionsBuilder
         if (SaslScheme || Array.IndexOf(Schemes, "sasl") >= 0 || SuperSasl.Count > 0)
             AddNote(LogLevel.Warning, $"Clients cannot authenticate with SASL. {Missing}.");
         return null;
-    }
-
-    private int? AtLeast(int? value, int least, string key, string unit)
-    {
-        if (value >= least || value is null)
-            return value;
-        AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture, $"{key}={value} is too small; using {least} {unit}."));
-        return least;
     }
 
     private StartRefusedException Refused(string why) => new((File is null ? "" : File + ": ") + why + ".");

@@ -1,5 +1,3 @@
-using System.Text.Unicode;
-
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>The settings in a zoo.cfg or a dynamic configuration file.</summary>
@@ -11,12 +9,8 @@ internal static class ZooCfgFile
         // have supplied one, as in: quorate serve <(...)
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
         var bytes = isOfCaller ? File.ReadAllBytes(path) : ConfigFiles.ReadBytes(path);
-        // Accept both UTF-8 and ISO 8859-1, which ZooKeeper uses. They can be told apart because non-ASCII ISO 8859-1 text is hardly ever
-        // valid UTF-8.
-        var encoding = Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1;
-        using var text = new StreamReader(new MemoryStream(bytes), encoding);
         var lines = new List<ConfigValue>();
-        foreach (var (key, value, number) in PropertiesFile.Read(text))
+        foreach (var (key, value, number) in PropertiesFile.Read(bytes))
         {
             var line = ParseLine(key, value, $"{path}:{number}") with { SourceFile = path };
             lines.Add(line);

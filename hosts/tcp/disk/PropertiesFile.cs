@@ -7,10 +7,13 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal static partial class PropertiesFile
 {
-    /// <summary>Returns the pairs in order, each with the number of its first line.</summary>
-    /// <exception cref="FormatException">A uXXXX escape does not have four hexadecimal digits. The message names the line.</exception>
-    public static List<(string Key, string Value, int Line)> Read(TextReader text)
+    /// <summary>
+    /// Returns the pairs in order, each with the number of its first line. The file is UTF-8, unless a byte order mark says otherwise.
+    /// </summary>
+    /// <exception cref="FormatException">A pair contains invalid bytes or a malformed escape. The message names the line.</exception>
+    public static List<(string Key, string Value, int Line)> Read(byte[] file)
     {
+        using var text = new StreamReader(new MemoryStream(file));
         var pairs = new List<(string, string, int)>();
         var number = 0;
         while (text.ReadLine() is { } line)
@@ -27,6 +30,9 @@ internal static partial class PropertiesFile
                 number++;
                 line += next.TrimStart(' ', '\t', '\f');
             }
+            if (ConfigFiles.HasLostBytes(line))
+                throw new FormatException($"line {begun} is not valid UTF-8. Save the file as UTF-8, "
+                    + @"or write each non-ASCII character as an escape such as \u00e9, which ZooKeeper reads alike");
             var pair = Pair().Match(line).Groups;
             pairs.Add((Unescape(pair["key"].Value, begun), Unescape(pair["value"].Value, begun).Trim(' ', '\t', '\f', '\r', '\n'), begun));
         }
@@ -37,6 +43,10 @@ internal static partial class PropertiesFile
     /// Escapes a path for use as a property value, so that the backslashes of a Windows path are not read as escape sequences.
     /// </summary>
     public static string Quote(string path) => path.Replace(@"\", @"\\", StringComparison.Ordinal);
+
+    /// <summary>Like <see cref="Quote"/>, but also escapes non-ASCII characters, so that the file's encoding does not matter.</summary>
+    public static string QuoteAsAscii(string path) =>
+        string.Concat(Quote(path).Select(static letter => char.IsAscii(letter) ? $"{letter}" : $@"\u{(int)letter:x4}"));
 
     private static bool Continues(string line) => (line.Length - line.TrimEnd('\\').Length) % 2 == 1;
 

@@ -92,8 +92,8 @@ internal static class RunningZooKeeper
 
     private static bool IsIn(string folder, string workingFolder, string[] folders)
     {
-        var data = Canonical(Path.GetFullPath(folder, workingFolder));
-        return Array.Exists(folders, version2 => Path.GetDirectoryName(Canonical(version2)) == data);
+        var used = MisreadPaths.OfZooKeeper(folder).Append(folder).Select(path => Canonical(Path.GetFullPath(path, workingFolder)));
+        return Array.Exists(folders, version2 => used.Contains(Path.GetDirectoryName(Canonical(version2))));
     }
 
     private static bool HasOpen(string process, string[] folders)

@@ -19,9 +19,12 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         if (!File.Exists(source))
             return new(source, source);
         var (dataDir, dataLogDir) = Folders(source);
-        return dataDir is null
-            ? throw new StartRefusedException($"{source} does not set dataDir. Specify a ZooKeeper server's zoo.cfg or dataDir.")
-            : new(dataDir, dataLogDir ?? dataDir);
+        if (dataDir is null)
+            throw new StartRefusedException($"{source} does not set dataDir. Specify a ZooKeeper server's zoo.cfg or dataDir.");
+        foreach (var (key, folder) in new[] { ("dataDir", dataDir), ("dataLogDir", dataLogDir ?? dataDir) })
+            if (MisreadPaths.Fault(key, folder) is { } fault)
+                throw new StartRefusedException($"{source}: {key}={folder} is not allowed: {fault}.");
+        return new(dataDir, dataLogDir ?? dataDir);
     }
 
     /// <summary>Reads the folders from a zoo.cfg; null for a key that is not set.</summary>
@@ -49,8 +52,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     {
         try
         {
-            using var text = new StringReader(ConfigFiles.ReadText(config));
-            return PropertiesFile.Read(text);
+            return PropertiesFile.Read(ConfigFiles.ReadBytes(config));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {

@@ -348,6 +348,10 @@ public sealed class EnsembleConfigTests : IDisposable
     public void Quorate_myId_must_match_a_server_line_and_the_myid_file(string id, string? myid, string words) =>
         Refuses($"{Three}clientPort=2181\nquorate.myId={id}\n", myid, words);
 
+    [Theory]
+    [InlineData("2\n2\n"), InlineData("2\r\n# managed by Puppet\r\n"), InlineData("\ufeff\n 2 \r3")]
+    public void Only_the_first_line_of_myid_counts(string myid) => Assert.Equal(new(2), Read(Three + "clientPort=1\n", myid).Settings.Id);
+
     private string Refuses(string text, string? myid, string words)
     {
         var message = Assert.Throws<StartRefusedException>(() => Read(text, myid)).Message;

@@ -70,6 +70,19 @@ public class ZooConfigTests
         { "preAllocSize", "64", o => o.Settings.SegmentBytes, 4L << 20 },
         { "autopurge.snapRetainCount", "5", o => o.Settings.SnapshotsKept, 5 },
         { "autopurge.snapRetainCount", "1", o => o.Settings.SnapshotsKept, 3 },
+        { "autopurge.snapRetainCount", "0", o => o.Settings.SnapshotsKept, 3 },
+        { "autopurge.snapRetainCount", "-1", o => o.Settings.SnapshotsKept, 3 },
+        { "autopurge.snapRetainCount", "5000", o => o.Settings.SnapshotsKept, 1000 },
+        { "preAllocSize", "1048576", o => o.Settings.SegmentBytes, 1L << 30 },
+        { "preAllocSize", "16777216", o => o.Settings.SegmentBytes, 16L << 20 },
+        { "preAllocSize", "134217728", o => o.Settings.SegmentBytes, 128L << 20 },
+        { "preAllocSize", "8589934592", o => o.Settings.SegmentBytes, 1L << 30 },
+        { "preAllocSize", "32M", o => o.Settings.SegmentBytes, 32L << 20 },
+        { "preAllocSize", "0", o => o.Settings.SegmentBytes, 4L << 20 },
+        { "snapCount", "1", o => o.Settings.SnapshotEveryEntries, 2 },
+        { "snapSizeLimitInKb", "4294967296", o => o.Settings.SnapshotEveryBytes, long.MaxValue },
+        { "maxClientCnxns", "-2", o => o.Limits.ConnectionsPerAddress, 0 },
+        { "maxCnxns", "-1", o => o.Limits.Connections, new ServerOptions().Limits.Connections },
         { "forceSync", "no", o => o.Settings.FlushBeforeReply, false },
         { "fsync.warningthresholdms", "20", o => o.SlowFlush, TimeSpan.FromMilliseconds(20) },
         { "4lw.commands.whitelist", "stat, ruok ,*", o => string.Join('|', o.Settings.FourLetterWordsAllowed), "stat|ruok|*|srvr" },
@@ -177,15 +190,16 @@ public class ZooConfigTests
         { "quorate.otlpEndpoint", "collector:4318", "a URL such as http://collector:4318" },
         { "dataDir", "", "a directory path" },
         { "minSessionTimeout", "-2", "or -1 for the default" },
-        { "maxClientCnxns", "-2", "0 for no limit" },
-        { "maxCnxns", "-1", "0 for a memory-based limit" },
+        { "maxClientCnxns", "none", "0 for no limit" },
+        { "maxCnxns", "none", "0 for a memory-based limit" },
         { "jute.maxbuffer", "0x10", "a number of bytes from 1024" },
         { "jute.maxbuffer", "-5", "a number of bytes" },
         { "forceSync", "false", "yes or no" },
         { "skipACL", "true", "yes or no" },
         { "extendedTypesEnabled", "yes", "true or false" },
         { "enforceQuota", "1", "true or false" },
-        { "snapCount", "1", "a whole number from 2" },
+        { "snapCount", "many", "a whole number (writes)" },
+        { "preAllocSize", "big", "a whole number (kilobytes)" },
         { "ssl.clientAuth", "maybe", "none or want or need" },
         { "ssl.protocol", "SSLv3", "TLSv1.2, TLSv1.3 or TLS" },
         { "ssl.enabledProtocols", ",", "TLSv1.2, TLSv1.3 or TLS" },
@@ -332,15 +346,6 @@ public class ZooConfigTests
         Assert.EndsWith(
             "zoo.cfg:3: unknown key clientport; it has no effect (did you mean clientPort?).", notes[0].Text, StringComparison.Ordinal);
         Assert.EndsWith("zoo.cfg:4: unknown key foo.bar; it has no effect.", notes[1].Text, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("utf-8"), InlineData("iso-8859-1"), InlineData("utf-16")]
-    public void A_zoo_cfg_may_be_encoded_in_UTF8_Latin_1_or_UTF16(string encoding)
-    {
-        using var folder = new TempFolder();
-        File.WriteAllText(folder["zoo.cfg"], Least + "superUser=jürg", System.Text.Encoding.GetEncoding(encoding));
-        Assert.Equal(["jürg"], new ZooConfig().AddFile(folder["zoo.cfg"]).Build().Settings.SuperSasl);
     }
 
     [Fact]
