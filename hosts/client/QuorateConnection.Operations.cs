@@ -6,6 +6,7 @@ public sealed partial class QuorateConnection
     // executed without the write that preceded it.
     private CancellationTokenSource _gap = new();
     private volatile string _lastFault = "";
+    private volatile bool _wasRejected;
 
     internal TimeSpan RequestTimeout => Options.RequestTimeout;
 
@@ -86,14 +87,19 @@ public sealed partial class QuorateConnection
         catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var cause = $" There is no session with '{Options.ConnectionString}'.{_lastFault} Check that these are the servers' client " +
-                "ports and that the servers are running. The client and the port must both use TLS, or neither.";
+            var cause = $" There is no session with '{Options.ConnectionString}'.{_lastFault} {ClientErrors.ConnectAdvice(_wasRejected)}";
             if (gap.IsCancellationRequested)
                 throw ClientErrors.BehindGap(op, path, cause);
             if (isWrite)
                 Interlocked.Exchange(ref _gap, new()).Cancel();
             throw ClientErrors.TimedOut(RequestOutcome.NotExecuted, op, path, RequestTimeout, cause);
         }
+    }
+
+    private void RecordFault(string fault, bool wasRejected)
+    {
+        _lastFault = fault;
+        _wasRejected = wasRejected;
     }
 
     private TimeSpan TimeLeft(Instant calledAt)

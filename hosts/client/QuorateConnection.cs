@@ -221,7 +221,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>Opens a session, and keeps it until it has ended or the connection is disposed.</summary>
     private async Task RunSession(CancellationToken stopping)
     {
-        var options = Options with { Seed = NewRandom().Next(), LinkFailed = fault => _lastFault = fault };
+        var options = Options with { Seed = NewRandom().Next(), LinkFailed = RecordFault };
         var session = await QuorateSession.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
         try
         {

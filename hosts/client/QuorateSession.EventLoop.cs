@@ -225,6 +225,7 @@ public sealed partial class QuorateSession
 
     private void CloseAfterSending(Link link)
     {
+        _wasRejected |= _client.Fault == LinkFault.Refused;
         if (_client.Fault != LinkFault.None)
             RecordFault(link, ClientErrors.Of(_client.Fault));
         Close(link);
@@ -254,7 +255,7 @@ public sealed partial class QuorateSession
     private void RecordFault(Link link, string reason)
     {
         _lastFault = $"{Folder ?? $"{link.Server}"}: {reason}";
-        _options.LinkFailed?.Invoke(LastFault);
+        _options.LinkFailed?.Invoke(LastFault, _wasRejected);
     }
 
     private void Complete(in ClientEffect effect)

@@ -44,6 +44,7 @@ public sealed partial class QuorateSession
     private Instant _readsUntil = Instant.Origin;
     private Exception? _failure;
     private string _lastFault = "";
+    private bool _wasRejected;   // whether a server has answered, but not opened a session
     private volatile SessionState _state;
     private int _isDisposed;
 
@@ -278,8 +279,7 @@ public sealed partial class QuorateSession
             cancellationToken.ThrowIfCancellationRequested();
             throw new ConnectionLossException(OpCode.CreateSession, null, SilentFolder("opened no session") ??
                 $"None of {string.Join(", ", _servers.Servers)} opened a session within {_options.ConnectTimeout.TotalSeconds:0.###} s " +
-                $"(QuorateOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports and that the servers are " +
-                "running. The client and the port must both use TLS, or neither. For a hostname, also check DNS.");
+                $"(QuorateOptions.ConnectTimeout).{LastFault} {ClientErrors.ConnectAdvice(_wasRejected)}");
         }
     }
 
@@ -289,7 +289,7 @@ public sealed partial class QuorateSession
 
     private string? SilentFolder(string what) => Folder is not { } folder ? null
         : $"The server in {folder} {what} within {_options.ConnectTimeout.TotalSeconds:0.###} s.{LastFault} "
-            + $"Run quorate status --dir {folder} to find out why.";
+            + (_wasRejected ? ClientErrors.ConnectAdvice(wasRejected: true) : $"Run quorate status --dir {folder} to find out why.");
 
     internal static Instant NowOf(TimeProvider time) =>
         new((long)(time.GetTimestamp() * ((double)TimeSpan.TicksPerSecond / time.TimestampFrequency)));

@@ -31,6 +31,12 @@ internal static class ClientErrors
                 + "or it exceeds the leader's jute.maxbuffer or quorate.maxMultiOperations (MarshallingError)."),
         ErrorCode.SystemError or ErrorCode.DataInconsistency or ErrorCode.OperationTimeout when Operations.Changes(op) =>
             new UnknownOutcomeException(error, op, path, $"The server failed during {Describe(op, path)} ({error})"),
+        ErrorCode.SystemError when op is OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetEphemerals => new(error, op, path,
+            $"{Describe(op, path)} failed: the list is too large for the server ({error}). Delete some of the znodes, or raise "
+            + "quorate.maxListBytes and quorate.maxClientBytes on the servers."),
+        ErrorCode.SystemError => new(error, op, path,
+            $"{Describe(op, path)} failed: the server may have no memory left for the reply or the watch ({error}). "
+            + "Its log names the limit."),
         _ => new(error, op, path, $"{Describe(op, path)} failed: {error}."),
     };
 
@@ -147,6 +153,13 @@ internal static class ClientErrors
     /// <summary>Creates the exception for a request after the client has failed with an internal error.</summary>
     public static QuorateException ClientFailed(OpCode op, string? path, Exception cause) => new(ErrorCode.SystemError, op, path,
         $"{Describe(op, path)} was not executed: the client failed with an internal error. Create a new client.", cause);
+
+    /// <summary>Returns what to check when no session opens. A server that has rejected a session is evidently reachable.</summary>
+    public static string ConnectAdvice(bool wasRejected) => wasRejected
+        ? "A server rejected the new session, which it does when the cluster has reached quorate.maxSessions. "
+            + "Close other sessions, or raise that limit."
+        : "Check that these are the servers' client ports and that the servers are running. "
+            + "The client and the port must both use TLS, or neither. For a hostname, also check DNS.";
 
     /// <summary>Describes why the client disconnected from a server.</summary>
     public static string Of(LinkFault fault) => fault switch

@@ -20,6 +20,7 @@ internal sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, st
     public static ConnectionString Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
+        text = text.TrimEnd('\r', '\n');   // A file ends its last line, and no znode name can contain these.
         var slash = text.IndexOf('/', StringComparison.Ordinal);
         var list = slash < 0 ? text : text[..slash];
         var chroot = slash < 0 ? "" : text[slash..].TrimEnd('/');
@@ -32,7 +33,7 @@ internal sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, st
             throw Wrong(text, "it lists no servers", Form);
         if (chroot.AsSpan().IndexOfAny(',', ';', '?') is >= 0 and var separator)
             throw Wrong(text, $"its chroot '{chroot}' contains '{chroot[separator]}'", $"{Form}, with one chroot after the last server");
-        if (chroot.Length > 0 && ZnodePath.Fault(chroot) is { } fault)
+        if (chroot.Length > 0 && (ZnodePath.Fault(chroot) ?? TypedValues.RootFault(chroot)) is { } fault)
             throw Wrong(text, $"its chroot '{chroot}' {fault}", "a path such as /production");
         return new(servers, chroot);
     }

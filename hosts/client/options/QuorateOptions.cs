@@ -17,7 +17,15 @@ public sealed partial record QuorateOptions
     /// Gets or sets the digest credential (<c>user:password</c>), or <see langword="null"/> for none. It is sent before any other request,
     /// in every session and after every reconnect.
     /// </summary>
-    public string? Credential { get; set; }
+    public string? Credential
+    {
+        get;
+        set
+        {
+            field = value;
+            IsCredentialInherited = false;
+        }
+    }
 
     /// <summary>
     /// Gets or sets the access control list of every znode that the connection creates without an explicit one, including the znodes of
@@ -132,6 +140,9 @@ public sealed partial record QuorateOptions
     /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
     internal bool AcceptsReadOnly { get; init; }
 
+    /// <summary>Whether the credential comes from the configuration that all connections share, and was not set for this one.</summary>
+    internal bool IsCredentialInherited { get; set; }
+
     /// <summary>Credentials of any scheme, which the command line accepts.</summary>
     internal IReadOnlyList<(string Scheme, byte[] Credential)> OtherCredentials { get; init; } = [];
 
@@ -139,8 +150,10 @@ public sealed partial record QuorateOptions
     internal IReadOnlyList<(string Scheme, byte[] Credential)> Credentials =>
         Credential is null ? OtherCredentials : [("digest", Encoding.UTF8.GetBytes(Credential)), .. OtherCredentials];
 
-    /// <summary>Called with a description of each connection failure. Runs inside the client's lock.</summary>
-    internal Action<string>? LinkFailed { get; init; }
+    /// <summary>
+    /// Called with a description of each connection failure, and whether a server has rejected the session. Runs inside the client's lock.
+    /// </summary>
+    internal Action<string, bool>? LinkFailed { get; init; }
 
     /// <summary>The longest time that a timer supports, seven weeks. Longer timeouts count as infinite.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
@@ -148,14 +161,11 @@ public sealed partial record QuorateOptions
     /// <summary>Returns the connection string. Unlike the default text of a record, this never reveals the credential.</summary>
     public override string ToString() => ConnectionString;
 
-    /// <summary>Whether a text has the form of a digest credential.</summary>
-    internal static bool IsCredential(string text) => text.IndexOf(':', StringComparison.Ordinal) >= 1;
-
     /// <summary>Checks the options, and returns a copy in which timeouts that are too long for a timer are infinite.</summary>
     internal QuorateOptions Validated()
     {
         ArgumentNullException.ThrowIfNull(ConnectionString);
-        Demand(Credential is null || IsCredential(Credential), nameof(Credential), "must have the form user:password");
+        Reject(nameof(Credential), Credential is null ? null : TypedValues.CredentialFault(Credential));
         Demand(EffectiveAcl.Count > 0, nameof(DefaultAcl), "must have an entry; AclRule.Creator admits only this identity");
         Demand(
             EffectiveAcl.All(static rule => rule is { Scheme: not null, Id: not null }), nameof(DefaultAcl),
@@ -176,7 +186,7 @@ public sealed partial record QuorateOptions
         Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be between 0 and 1 minute");
         Demand(MaxQueuedEvents >= 1, nameof(MaxQueuedEvents), "must be at least 1");
         Demand(SuspectTimeout.TotalDays is >= 0 and <= 30, nameof(SuspectTimeout), "must be between 0 and 30 days");
-        _ = ZnodePath.Checked(ServicesRoot);
+        Reject(nameof(ServicesRoot), TypedValues.RootFault(ZnodePath.Checked(ServicesRoot)));
         return this with
         {
             DefaultAcl = DefaultAcl is null ? null : DefaultAcl.SequenceEqual(AclRule.Open) ? AclRule.Open : [.. DefaultAcl],
@@ -195,9 +205,11 @@ public sealed partial record QuorateOptions
     /// <summary>Returns the timeout, or infinity if it exceeds the maximum that a timer supports.</summary>
     internal static TimeSpan Counted(TimeSpan span) => span <= LongestTimer ? span : Timeout.InfiniteTimeSpan;
 
-    private static void Demand(bool holds, string option, string rule)
+    private static void Demand(bool holds, string option, string rule) => Reject(option, holds ? null : rule);
+
+    private static void Reject(string option, string? fault)
     {
-        if (!holds)
-            throw new ArgumentException($"QuorateOptions.{option} {rule}.");
+        if (fault is not null)
+            throw new ArgumentException($"QuorateOptions.{option} {fault}.");
     }
 }

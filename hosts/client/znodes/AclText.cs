@@ -18,7 +18,7 @@ internal static partial class AclText
     /// <summary>Parses entries. A text may have several, separated by commas. An id may contain colons and commas.</summary>
     /// <exception cref="ArgumentException">An entry is malformed.</exception>
     public static AclRule[] Parse(IEnumerable<string> texts) =>
-        [.. texts.SelectMany(static text => CommaAfterPermissions().Split(text)).Select(ParseEntry)];
+        [.. texts.SelectMany(static text => CommaAfterPermissions().Split(text.Trim())).Select(ParseEntry)];
 
     private static AclRule ParseEntry(string text)
     {
@@ -33,14 +33,19 @@ internal static partial class AclText
             permissions |= permission;
         }
         var hasSchemeAndId = first > 0 && last > first;
-        if (!hasSchemeAndId || permissions == Permissions.None)
+        if (!hasSchemeAndId || permissions == Permissions.None || OtherSeparator().IsMatch(text))
             throw Malformed(text);
         return new(permissions, text[..first], text[(first + 1)..last]);
     }
 
     private static ArgumentException Malformed(string text) =>
-        new($"'{text}' is not a valid ACL entry. Expected: scheme:id:permissions, for example world:anyone:r or digest:user:hash:cdrwa.");
+        new($"'{text}' is not a valid ACL entry. Expected: scheme:id:permissions, for example world:anyone:r or digest:user:hash:cdrwa. "
+            + "Separate entries with commas.");
 
-    [GeneratedRegex(@"(?<=:[cdrwa]+),\s*")]
+    [GeneratedRegex(@"(?<=:[cdrwa]+)\s*,\s*")]
     private static partial Regex CommaAfterPermissions();
+
+    /// <summary>Matches a second entry after a semicolon or a space. It would become part of the id, which auth ignores.</summary>
+    [GeneratedRegex(@":[cdrwa]+[;\s]+\w+:")]
+    private static partial Regex OtherSeparator();
 }

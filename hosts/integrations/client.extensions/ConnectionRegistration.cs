@@ -20,6 +20,8 @@ internal sealed record ConnectionRegistration(string? Key)
         {
             options.ValidateOnStart().Configure<IServiceProvider>(
                 (bound, provider) => OptionsBinding.Bind(bound, provider.GetService<IConfiguration>(), connectionName));
+            if (Key is not null)
+                options.PostConfigure<IServiceProvider>(ConfineCredential);
             AddConnection(services.AddSingleton(this));
             AddDiagnostics(services);
         }
@@ -34,6 +36,16 @@ internal sealed record ConnectionRegistration(string? Key)
 
     public QuorateOptions Options(IServiceProvider provider) =>
         provider.GetRequiredService<IOptionsMonitor<QuorateOptions>>().Get(Key);
+
+    private static void ConfineCredential(QuorateOptions options, IServiceProvider provider)
+    {
+        if (!options.IsCredentialInherited)
+            return;
+        var all = provider.GetServices<ConnectionRegistration>().ToList();
+        var unkeyed = all.Find(static it => it.Key is null)?.Options(provider).ConnectionString;
+        var keys = all.Select(static it => it.Key).OfType<string>();
+        SharedCredential.Confine(options, provider.GetRequiredService<IConfiguration>(), unkeyed, keys);
+    }
 
     private void AddConnection(IServiceCollection services)
     {

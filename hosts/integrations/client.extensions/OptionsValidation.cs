@@ -24,8 +24,10 @@ internal sealed class OptionsValidation : IValidateOptions<QuorateOptions>
             faults.Add(
                 $"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': " +
                 $"it must be a znode path, such as {ServiceRegistry.DefaultRoot}.");
-        if (options.Credential is { } credential && !QuorateOptions.IsCredential(credential))
-            faults.Add($"{Key(nameof(options.Credential))} is not in the form user:password. (The value is not shown.)");
+        else if (TypedValues.RootFault(options.ServicesRoot) is { } ofRoot)
+            faults.Add($"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': it {ofRoot}.");
+        if (options.Credential is { } credential && TypedValues.CredentialFault(credential) is { } ofCredential)
+            faults.Add($"{Key(nameof(options.Credential))} {ofCredential}. (The value is not shown.)");
         var which = string.IsNullOrEmpty(name) ? "" : $"Connection '{name}': ";
         return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults.Select(fault => which + fault));
     }

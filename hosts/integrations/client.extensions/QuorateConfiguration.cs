@@ -36,8 +36,10 @@ public static class QuorateConfiguration
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(path);
         var options = new QuorateOptions();
-        OptionsBinding.Bind(options, builder as IConfiguration ?? builder.Build(), connectionName);
+        var settings = builder as IConfiguration ?? builder.Build();
+        OptionsBinding.Bind(options, settings, connectionName);
         configure?.Invoke(options);
+        SharedCredential.Confine(options, settings, unkeyed: null, SharedCredential.ClustersIn(settings));
         if (new OptionsValidation().Validate(null, options) is { Failed: true } faults)
             throw new ArgumentException(faults.FailureMessage, nameof(builder));
         return builder.Add(new QuorateConfigurationSource(path, optional, options.Validated()));

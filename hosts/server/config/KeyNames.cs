@@ -1,3 +1,5 @@
+using static Quorate.Hosts.Embedded.Spelling;
+
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>The mapping from names, as users spell them, to configuration keys.</summary>
@@ -37,7 +39,7 @@ internal static class KeyNames
         var keys = ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names).Concat(numberedKeys).Append(providerKey);
         return keys.FirstOrDefault(key => Same(key, bare) || Same(JvmOptions.Prefix + key, bare) || Same(key, Bare(OwnPrefix) + bare));
 
-        bool Same(string key, string given) => allowsTypo ? Spelling.IsTypo(Bare(key), given) : Bare(key) == given;
+        bool Same(string key, string given) => allowsTypo ? IsTypo(Bare(key), given) : Bare(key) == given;
     }
 
     /// <summary>Returns the key that the operator probably means; null if none is similar.</summary>
@@ -50,7 +52,4 @@ internal static class KeyNames
             return KeyLike(withoutPrefix);
         return KeyLike(Regex.Replace(name, @"(?i)[._:]enabled?$", ""));
     }
-
-    /// <summary>Returns a name without punctuation, in upper case.</summary>
-    private static string Bare(string name) => string.Concat(name.Where(char.IsLetterOrDigit)).ToUpperInvariant();
 }

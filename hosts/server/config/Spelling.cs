@@ -13,5 +13,8 @@ internal static class Spelling
     public static bool IsTypo(string name, string word) =>
         name.Length < LengthLimit && Math.Abs(name.Length - word.Length) <= 1 && Variants(name).Intersect(Variants(word)).Any();
 
+    /// <summary>Returns a name without punctuation, in upper case.</summary>
+    public static string Bare(string name) => string.Concat(name.Where(char.IsLetterOrDigit)).ToUpperInvariant();
+
     private static IEnumerable<string> Variants(string text) => text.Select((_, index) => text.Remove(index, 1)).Append(text);
 }

@@ -3,6 +3,18 @@ namespace Quorate.Tests.Hosts.Clients;
 public class ConnectionStringTests
 {
     [Theory]
+    [InlineData("zk/production ", "space"), InlineData("zk/ production", "space"), InlineData("zk/production/ ", "space")]
+    [InlineData("zk/production\u00a0", "space"), InlineData("zk/production\u200b", "invisible"), InlineData("zk/production\"", "quote")]
+    [InlineData("zk/production # main", "comment"), InlineData("zk1/a zk2:2181/a", "another server"), InlineData("zk/${ENV}", "variable")]
+    public void A_chroot_that_would_name_another_znode_is_rejected(string text, string cause) =>
+        Assert.Contains(cause, Assert.Throws<ArgumentException>(() => ConnectionString.Parse(text)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("zk/my app"), InlineData("zk/my app\r\n")]
+    public void A_chroot_keeps_inner_spaces_but_not_the_end_of_its_line(string text) =>
+        Assert.Equal("/my app", ConnectionString.Parse(text).Chroot);
+
+    [Theory]
     [InlineData("a", "a:2181")]
     [InlineData("a:1", "a:1")]
     [InlineData("a:1,b:2/app", "a:1,b:2/app")]

@@ -53,6 +53,8 @@ public class ClientExtensionsTests
     [InlineData("SessionTimeout", "00:00:00", "QuorateClient:SessionTimeout is 00:00:00")]
     [InlineData("ServicesRoot", "services", "QuorateClient:ServicesRoot is 'services'")]
     [InlineData("ServicesRoot", "/services/", "QuorateClient:ServicesRoot is '/services/'")]
+    [InlineData("ServicesRoot", "/services ", "QuorateClient:ServicesRoot is '/services ': it has a space")]
+    [InlineData("Credential", "digest:me:secret", "QuorateClient:Credential begins with a scheme")]
     [InlineData("Credential", "secret", "QuorateClient:Credential is not in the form user:password")]
     public async Task Invalid_client_options_fail_host_startup_with_a_validation_error(string key, string value, string says)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -90,11 +91,94 @@ public sealed class OptionsBindingTests
     public void An_invalid_ACL_or_TLS_setting_is_an_error(string setting, string says) =>
         Assert.Contains(says, Assert.Throws<InvalidOperationException>(() => Bind(setting)).Message, StringComparison.Ordinal);
 
-    private static QuorateOptions Bind(params string[] settings)
+    [Theory]
+    [InlineData("UseSsl=true", "Set QuorateClient:UseTls=true"), InlineData("CaFile=ca.pem", "QuorateClient:Tls:CaFile")]
+    [InlineData("Ssl:CaFile=ca.pem", "QuorateClient:Tls:CaFile"), InlineData("Tls:Files:CaFile=ca.pem", "QuorateClient:Tls:CaFile")]
+    [InlineData("DefaultAcls=auth::cdrwa", "Did you mean QuorateClient:DefaultAcl?")]
+    [InlineData("DefaultAcls:0=auth::cdrwa", "Did you mean QuorateClient:DefaultAcl?")]
+    [InlineData("main:Credentials=user:sesame", "Did you mean QuorateClient:main:Credential?")]
+    [InlineData("Credential:Password=sesame", "takes a single value"), InlineData("Services:0:Name=stock", "")]
+    [InlineData("main=zk:2181", "spelling"), InlineData("qourate:DefaultAcl=auth::cdrwa", "spelling")]
+    public void An_unknown_key_is_an_error(string setting, string advice)
+    {
+        var message = Assert.Throws<InvalidOperationException>(() => Bind(setting)).Message;
+        Assert.StartsWith($"QuorateClient:{setting.Split('=')[0]} is not a setting.", message, StringComparison.Ordinal);
+        Assert.Contains(advice, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("sesame", message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Quorate:Credential"), InlineData("Quorate:DefaultAcl:0"), InlineData("Quorate:Tls:CaFile")]
+    [InlineData("Quorate:SessionTimeout"), InlineData("Quorate:main:UseTls"), InlineData("Quorate:Client:UseTls")]
+    [InlineData("QuorateClients:UseTls"), InlineData("QourateClient:UseTls"), InlineData("Quorate.Client:UseTls")]
+    [InlineData("QuorateClient_Credential"), InlineData("QUORATE_CLIENT:DEFAULT_ACL"), InlineData("QUORATE_USE_TLS")]
+    public void A_client_setting_outside_its_section_is_an_error(string key) => Assert.StartsWith(
+        $"{key} has no effect. The setting is QuorateClient:",
+        Assert.Throws<InvalidOperationException>(() => Bind(new ConfigurationBuilder().AddCommandLine([$"{key}=x"]))).Message);
+
+    [Theory]
+    [InlineData("QuorateClient:west:Credential"), InlineData("QuorateClient:quorate:Tls:CaFile"), InlineData("QuorateClient:_comment")]
+    [InlineData("Quorate:clientPort"), InlineData("Quorate:maxSessionTimeout"), InlineData("QuorateClient2:Credential")]
+    [InlineData("QUORATE_TLS"), InlineData("QUORATE_TLS_KEY"), InlineData("QUORATE_CLIENT_PORT"), InlineData("QUORATE_ZONE")]
+    public void Settings_of_other_connections_and_programs_are_left_alone(string key) =>
+        Assert.Null(Bind(new ConfigurationBuilder().AddCommandLine([$"{key}=x"])).Credential);
+
+    [Theory]
+    [InlineData("CloseTimeout=30", "hours:minutes:seconds"), InlineData("SuspectTimeout=10:00", "hours:minutes:seconds")]
+    [InlineData("CacheMaxAge=48:00:00", "1.00:00:00"), InlineData("RequestTimeout=-1", "00:00:30"), InlineData("DrainTime=3s", "00:00:30")]
+    [InlineData("Credential=user:sesame\n", "line break"), InlineData("Credential=user: sesame", "space")]
+    [InlineData("main:Credential=\"user:sesame\"", "quotes"), InlineData("DefaultAcl=auth::cdrwa;world:anyone:r", "commas")]
+    [InlineData("ServicesLayout=7", "Curator"), InlineData("ServicesLayout=Quorate,Curator", "Curator")]
+    [InlineData("CacheDirectory=~/cache", "not expanded"), InlineData("SessionDirectory=/run/sessions ", "space")]
+    public void A_value_that_would_mean_something_else_is_an_error(string setting, string cause)
+    {
+        var message = Assert.Throws<InvalidOperationException>(() => Bind(setting)).Message;
+        Assert.StartsWith($"QuorateClient:{setting.Split('=')[0]} ", message, StringComparison.Ordinal);
+        Assert.Contains(cause, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("sesame", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Unambiguous_forms_of_values_are_understood()
+    {
+        var options = Bind(
+            "RequestTimeout=-00:00:00.001", "DrainTime=0", "CacheMaxAge= 2.12:00:00 ", "Zone=west ", "Services=stock, orders",
+            "DefaultAcl= auth::cdrwa , world:anyone:r\n", "Credential=user:open: sesame");
+        Assert.Equal(Timeout.InfiniteTimeSpan, options.RequestTimeout);
+        Assert.Equal((TimeSpan.Zero, TimeSpan.FromHours(60)), (options.DrainTime, options.CacheMaxAge));
+        Assert.Equal(("west", "user:open: sesame"), (options.Zone, options.Credential));
+        Assert.Equal(["stock", "orders"], options.Services);
+        Assert.Equal([.. AclRule.Creator, .. AclRule.ReadOnly], options.DefaultAcl);
+    }
+
+    [Theory]
+    [InlineData("""["auth::cdrwa"]""", false), InlineData("""["auth::cdrwa"]""", true), InlineData("[]", false), InlineData("null", false)]
+    public void An_ACL_array_cannot_keep_entries_of_the_array_that_it_overrides(string later, bool isChained)
+    {
+        var layers = Layers("DefaultAcl", """["auth::cdrwa", "world:anyone:r"]""", later);
+        var settings = isChained ? new ConfigurationBuilder().AddConfiguration(layers.Build()) : layers;
+        Assert.Contains("several configuration sources", Assert.Throws<InvalidOperationException>(() => Bind(settings)).Message);
+    }
+
+    [Fact]
+    public void An_ACL_array_replaces_one_that_is_not_longer() =>
+        Assert.Equal(AclRule.Creator, Bind(Layers("DefaultAcl", """["world:anyone:r"]""", """["auth::cdrwa"]""")).DefaultAcl);
+
+    [Fact]
+    public void An_empty_value_does_not_turn_TLS_off() =>
+        Assert.Contains("empty value", Assert.Throws<InvalidOperationException>(() => Bind(Layers("UseTls", "true", "\"\""))).Message);
+
+    private static IConfigurationBuilder Layers(string key, params string[] values) => values.Aggregate<string, IConfigurationBuilder>(
+        new ConfigurationBuilder(), (layers, json) =>
+            layers.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes($$"""{ "QuorateClient": { "{{key}}": {{json}} } }"""))));
+
+    private static QuorateOptions Bind(params string[] settings) =>
+        Bind(new ConfigurationBuilder().AddCommandLine(Array.ConvertAll(settings, static setting => $"QuorateClient:{setting}")));
+
+    private static QuorateOptions Bind(IConfigurationBuilder settings)
     {
         var options = new QuorateOptions();
-        var arguments = Array.ConvertAll(settings, static setting => $"QuorateClient:{setting}");
-        OptionsBinding.Bind(options, new ConfigurationBuilder().AddCommandLine(arguments).Build(), "main");
+        OptionsBinding.Bind(options, settings.Build(), "main");
         return options;
     }
 }
