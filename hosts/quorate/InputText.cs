@@ -31,14 +31,19 @@ internal static class InputText
     }
 
     /// <summary>
-    /// Makes standard input decode invalid bytes to a marker that <see cref="IsCorrupt"/> detects. Call this before the first read.
+    /// Opens standard input, and decodes invalid bytes to a marker that <see cref="IsCorrupt"/> detects. A script is UTF-8, unless a byte
+    /// order mark says otherwise.
     /// </summary>
-    public static void MarkCorruption()
+    public static TextReader OpenStandardInput()
     {
-        if (OperatingSystem.IsWindows())
-            return;   // on Windows, the encoding is a console setting that would outlive this process
-        Console.InputEncoding = Encoding.GetEncoding(
-            Console.InputEncoding.CodePage, EncoderFallback.ReplacementFallback, new DecoderReplacementFallback(Mark));
+        if (Console.IsInputRedirected)
+            return new StreamReader(Console.OpenStandardInput(), Marking(Encoding.UTF8));
+        if (!OperatingSystem.IsWindows())   // on Windows, the encoding is a console setting that would outlive this process
+            Console.InputEncoding = Marking(Console.InputEncoding);
+        return Console.In;
+
+        static Encoding Marking(Encoding encoding) =>
+            Encoding.GetEncoding(encoding.CodePage, EncoderFallback.ReplacementFallback, new DecoderReplacementFallback(Mark));
     }
 
     /// <summary>Returns whether the given word from standard input contained bytes that could not be decoded.</summary>

@@ -1,3 +1,5 @@
+using System.CommandLine.Parsing;
+
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate create: creates a znode of any kind.</summary>
@@ -12,18 +14,21 @@ internal static class Create
         var container = new Option<bool>("--container") { Description = "Delete the znode some time after its last child is deleted." };
         var ttl = ValueOption.Of<TimeSpan?>("--ttl", "[D.]HH:MM:SS",
             "Delete the znode once it has no children and has not changed for this long.");
+        ttl.CustomParser = ParseTimeToLive;
         var parents = new Option<bool>("--parents", "-p")
         {
-            Description = "Create missing parents, with the same ACL; no error if the znode exists.",
+            Description = "Create missing parents, with the same ACL; no error if the znode exists with that ACL.",
         };
         var acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS", "An ACL entry, such as world:anyone:r.");
+        var entries = new Argument<string?>("ACL") { Description = "The same as --acl, as in zkCli.sh.", Arity = ArgumentArity.ZeroOrOne };
         return DataCommand.Create(
-            "create", "Creates a znode and prints its path.", [path, .. data.Symbols, sequential, ephemeral, container, ttl, parents, acl],
+            "create", "Creates a znode and prints its path.",
+            [path, .. data.Symbols, entries, sequential, ephemeral, container, ttl, parents, acl],
             async (client, parsed, output, cancel) =>
             {
                 var kind = KindOf(
                     parsed.GetValue(sequential), parsed.GetValue(ephemeral), parsed.GetValue(container), parsed.GetValue(ttl) is not null);
-                var rules = parsed.GetValue(acl) is { Length: > 0 } texts ? AclText.Parse(texts) : null;
+                var rules = Acl.GivenIn(parsed) is [_, ..] texts ? AclText.Parse(texts) : null;
                 var bytes = await data.ReadAsync(parsed, cancel) ?? [];
                 var name = parsed.GetValue(path)!;
                 await DataInput.CheckLength(client, name, bytes, cancel);
@@ -35,6 +40,13 @@ internal static class Create
                 }
                 catch (NodeExistsException) when (parsed.GetValue(parents) && kind == ZnodeKind.Persistent && bytes.Length == 0)
                 {
+                    if (rules is not null && !await Acl.IsSet(client, name, rules, cancel))
+                        throw new StartRefusedException($"{name} already exists, with a different ACL. Change it with the acl command.");
+                    return;
+                }
+                catch (NodeExistsException e) when (SessionOptions.Shared is not null && rules is null)
+                {
+                    await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");   // Scripts are often rerun, so this is no failure.
                     return;
                 }
                 if (!parsed.GetValue(ephemeral))
@@ -43,6 +55,19 @@ internal static class Create
                 if (parsed.GetValue(ephemeral) && SessionOptions.Shared is null)
                     await UntilInterrupted(client, created.Path, cancel);
             });
+    }
+
+    private static TimeSpan? ParseTimeToLive(ArgumentResult result)
+    {
+        try
+        {
+            return TypedValues.Duration(result.Tokens[0].Value);
+        }
+        catch (FormatException e)
+        {
+            result.AddError($"--ttl {e.Message}");
+            return null;
+        }
     }
 
     private static async Task<CreatedZnode> Send(QuorateSession client, Request request, bool createsParents, CancellationToken cancel)

@@ -3,8 +3,8 @@ namespace Quorate.Cli.Data;
 /// <summary>The options for the session of a command: the servers, TLS, the identities and the timeout.</summary>
 internal sealed class SessionOptions
 {
-    private const string ServerVariable = "QUORATE_SERVER";
-    private const string IdentityVariable = "QUORATE_AUTH";
+    private const string ServerVariable = SessionVariables.Server;
+    private const string IdentityVariable = SessionVariables.Auth;
     private const string LocalServer = "127.0.0.1:2181";
     private const int WaitSeconds = 10;
 
@@ -33,15 +33,15 @@ internal sealed class SessionOptions
     private readonly Option<bool> _tls = new("--tls")
     {
         Description = "Connect with TLS. Implied by the other TLS options and by QUORATE_TLS=true.",
-        DefaultValueFactory = static _ =>
-            Environment.GetEnvironmentVariable("QUORATE_TLS")?.ToUpperInvariant() is not (null or "" or "FALSE" or "NO" or "OFF" or "0"),
+        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable(SessionVariables.Tls)?.Trim().ToUpperInvariant()
+            is not (null or "" or "FALSE" or "NO" or "OFF" or "0"),
     };
 
     private readonly Option<string?> _authority =
-        PemFile("--tls-ca", "QUORATE_TLS_CA", "CA certificates to trust instead of the system trust store.");
+        PemFile("--tls-ca", SessionVariables.Authority, "CA certificates to trust instead of the system trust store.");
 
-    private readonly Option<string?> _certificate = PemFile("--tls-cert", "QUORATE_TLS_CERT", "The client certificate.");
-    private readonly Option<string?> _key = PemFile("--tls-key", "QUORATE_TLS_KEY",
+    private readonly Option<string?> _certificate = PemFile("--tls-cert", SessionVariables.Certificate, "The client certificate.");
+    private readonly Option<string?> _key = PemFile("--tls-key", SessionVariables.Key,
         "The client's private key, if it is in a separate file.");
 
     /// <summary>The session that all commands share inside <c>quorate shell</c>; null when not running in the shell.</summary>
@@ -83,8 +83,27 @@ internal sealed class SessionOptions
     }
 
     /// <summary>Builds the client options from the parsed command line.</summary>
-    /// <exception cref="ArgumentException">A file for TLS cannot be used, or a credential is malformed.</exception>
-    public QuorateOptions OptionsOf(ParseResult parsed) => new()
+    /// <exception cref="ArgumentException">A file for TLS cannot be used, a credential is malformed, or a variable misspelled.</exception>
+    public QuorateOptions OptionsOf(ParseResult parsed)
+    {
+        if (parsed.GetValue(_folder) is null)
+            SessionVariables.RejectNearMisses(Environment.GetEnvironmentVariables(), variable => HasValue(parsed, variable));
+        return Read(parsed);
+    }
+
+    /// <summary>Whether the given variable or its option is set.</summary>
+    private bool HasValue(ParseResult parsed, string variable) =>
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } || variable switch
+        {
+            SessionVariables.Server => parsed.GetResult(_server) is { Implicit: false },
+            SessionVariables.Auth => parsed.GetValue(_identities) is [_, ..],
+            SessionVariables.Tls => parsed.GetValue(_tls) || (parsed.GetValue(_authority) ?? parsed.GetValue(_certificate)) is not null,
+            SessionVariables.Authority => parsed.GetValue(_authority) is not null,
+            SessionVariables.Certificate => parsed.GetValue(_certificate) is not null,
+            _ => parsed.GetValue(_key) is not null,
+        };
+
+    private QuorateOptions Read(ParseResult parsed) => new()
     {
         // With --dir, ignore QUORATE_SERVER, so that a chroot in that variable does not apply.
         ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,
@@ -116,6 +135,8 @@ internal sealed class SessionOptions
             return [];
         if (identity.Contains(InputText.Replacement, StringComparison.Ordinal))
             throw new ArgumentException($"{IdentityVariable} is not valid UTF-8. Convert it, for example with iconv.");
+        if ((TypedValues.StrayText(identity) ?? TypedValues.StrayText(identity.Split(':', 2)[^1])) is { } fault)
+            throw new ArgumentException($"{IdentityVariable} {fault}.");
         return [identity];
     }
 

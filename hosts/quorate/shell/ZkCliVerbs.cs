@@ -16,7 +16,7 @@ internal static class ZkCliVerbs
         ["ls"] = new(["ls"], Stat, Tree),
         ["get"] = new(["get"], Stat),
         ["stat"] = new(["get", "--stat"]),
-        ["create"] = new(["create"], ("-s", "--sequential"), ("-e", "--ephemeral"), ("-c", "--container")),
+        ["create"] = new(["create"], ("-s", "--sequential"), ("-e", "--ephemeral"), ("-c", "--container"), ("-t", "--ttl")),
         ["set"] = new(["set"], Version),
         ["delete"] = new(["delete"], Version),
         ["deleteall"] = new(["delete", "--recursive"]),
@@ -30,6 +30,17 @@ internal static class ZkCliVerbs
         ["config"] = new(["get", "/zookeeper/config"]),
     };
 
+    /// <summary>Returns what is wrong with a line that would otherwise run as the opposite command; null if nothing is.</summary>
+    /// <param name="verb">The first word as it was typed. Both getAcl and setAcl become acl.</param>
+    /// <param name="translated">The translated line.</param>
+    public static string? Fault(string verb, ParseResult translated) => (verb, Acl.GivenIn(translated)) switch
+    {
+        _ when translated.Action is Help => null,
+        ("setAcl", []) => "setAcl takes a path and an ACL: setAcl /a auth::cdrwa",
+        ("getAcl", [_, ..]) => "getAcl takes only a path.",
+        _ => null,
+    };
+
     /// <summary>
     /// Rewrites a zkCli.sh command line as the equivalent quorate command line. Other command lines are returned unchanged.
     /// </summary>
@@ -39,8 +50,13 @@ internal static class ZkCliVerbs
             return [Help.Name, described.Words[0]];
         if (!Verbs.TryGetValue(words[0], out var verb))
             return words;
-        return [.. verb.Words, .. words[0] == "setAcl"
-            ? words[1..].SelectMany(static word => word.Split(','))
-            : words[1..].Select(word => Array.Find(verb.Options, option => option.From == word).To ?? word)];
+        return [.. verb.Words, .. words[1..].Select((word, index) => words is ["create", ..] && words[index] == "-t"
+            ? FromMilliseconds(word)
+            : Array.Find(verb.Options, option => option.From == word).To ?? word)];
     }
+
+    private static string FromMilliseconds(string word) =>
+        word.Length <= 14 && long.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
+            ? TimeSpan.FromMilliseconds(milliseconds).ToString("c", CultureInfo.InvariantCulture)
+            : word;
 }

@@ -28,7 +28,7 @@ public sealed class ZooConfig
     /// <summary>QUORATE_ variables that the quorate command reads itself. They are not configuration keys.</summary>
     private static readonly string[] CommandVariables =
     [
-        "QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE",
+        SessionVariables.Server, SessionVariables.Auth, "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE",
         Package.ImageDataDirVariable, Package.ImageConfigFileVariable, Package.TemporaryFoldersVariable,
     ];
 
