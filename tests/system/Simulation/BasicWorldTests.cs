@@ -74,8 +74,7 @@ public class BasicWorldTests
     }
 
     /// <summary>
-    /// Replays seeds that once revealed a bug (see <c>simulation/docs/bugs-found.md</c>). The seeds of older bugs are omitted, because they
-    /// no longer generate the same scenarios.
+    /// Replays seeds that once revealed a bug. The seeds of older bugs are omitted, because they no longer generate the same scenarios.
     /// </summary>
     [Theory]
     [InlineData("syncs-after-silence", 30000874, 5), InlineData("ordinary", 30006014, null), InlineData("ordinary", 30010376, 3)]
