@@ -72,7 +72,6 @@ internal static class Status
         output.Line("");
         output.Line("survives  " + status.FailuresSurvived switch
         {
-            null when status.Problems.Count == 0 => "unknown: the server is running an older release",
             null => "nothing: no leader with a majority responded",
             0 => "0 more failures: do not stop a voter",
             var count => ReportRows.Count(count.Value, "more failure"),

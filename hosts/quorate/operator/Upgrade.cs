@@ -37,9 +37,9 @@ internal static class Upgrade
             + $"The upgrade from format version {upgrade.Format} to {upgrade.NewestFormat} is not committed.";
 
     private static async Task<int> Show(ServerStatus status, DataOutput output) =>
-        status.Upgrade is { } upgrade ? Print(output, upgrade) : await OperatorCommand.Refuse(status.Members.Count == 0
-            ? $"Server {status.Id} has not joined a cluster yet. Run this command on a member's host."
-            : $"Member {status.Id} is running an older release than this command. Restart it with the new release.");
+        status.Upgrade is { } upgrade
+            ? Print(output, upgrade)
+            : await OperatorCommand.Refuse($"Server {status.Id} has not joined a cluster yet. Run this command on a member's host.");
 
     private static async Task<int> Commit(RunningMember member, DataOutput output, CancellationToken cancel)
     {

@@ -76,15 +76,8 @@ internal sealed class LocalMember(byte id, string folder)
             + $"4lw.commands.whitelist=*\n{secret}{servers}");
     }
 
-    /// <summary>Returns the port that clientPort sets. Older directories have it at the end of the member's server line instead.</summary>
-    public string ClientPort()
-    {
-        var pairs = ZooKeeperFiles.Pairs(Config);
-        var value = ValueOf("clientPort") ?? ValueOf($"server.{id}") ?? "";
-        return value[(value.LastIndexOfAny([';', ':']) + 1)..].Trim();
-
-        string? ValueOf(string key) => pairs.FindLast(pair => pair.Key == key).Value;
-    }
+    /// <summary>Returns the port that clientPort sets.</summary>
+    public string ClientPort() => ZooKeeperFiles.Pairs(Config).FindLast(static pair => pair.Key == "clientPort").Value?.Trim() ?? "";
 
     /// <summary>Starts quorate serve for this member as a child process, with the current executable and runtime configuration.</summary>
     public void Start()

@@ -79,25 +79,6 @@ public sealed partial class EnsembleCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_directory_with_client_addresses_in_its_server_lines_still_starts()
-    {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
-        string[] clients = [$"127.0.0.1:{ServerProcess.FreePort()}", $"127.0.0.1:{ServerProcess.FreePort()}"];
-        var lines = string.Concat(clients.Select(static (address, i) =>
-            $"server.{i + 1}=127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()};{address}\n"));
-        for (var id = 1; id <= clients.Length; id++)
-        {
-            var data = Directory.CreateDirectory(_folder[$"member-{id}/data"]).FullName;
-            _folder.Write($"member-{id}/data/myid", Text(id));
-            _folder.Write($"member-{id}/zoo.cfg", $"dataDir={PropertiesFile.Quote(data)}\n{lines}");
-        }
-        var process = Start();
-        var greeting = await Until(process, line => line.Contains("Ctrl-C", StringComparison.Ordinal));
-        Assert.Contains($"  connect   quorate shell --server {string.Join(',', clients)}", greeting);
-        Assert.Equal(0, await Stop(process));
-    }
-
-    [Fact]
     public async Task The_cluster_starts_in_a_directory_whose_path_contains_backslashes()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
