@@ -168,7 +168,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             _disk.Stop();
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped during startup.");
         }
-        await TakePorts(runner, cancellationToken);
+        await StopIfFails(() => TakePorts(runner, cancellationToken));
         AccessAlarm = new(options, Queries, _mailbox, log);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
             _connectionLimiter, services.Gate, Audit, Queries, StorageAlarm, AccessAlarm);
@@ -181,11 +181,11 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files, AccessAlarm);
         Operators = new(Queries, _mailbox, _folder, collector);
         host.Control = _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
-        _listeners.AcceptPeers();
-        _links?.Start();
+        if (_links is not null)
+            await StopIfFails(() => StartLinks(_links));
         _listeners.AcceptClients();
         Files.Start();
-        _ = Watch(_kernel);
+        _ = Watch(_kernel.Ended);
     }
 
     /// <summary>
@@ -269,14 +269,32 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// </summary>
     private async Task TakePorts(BatchRunner runner, CancellationToken cancellationToken)
     {
+        if (runner.LacksLinks)
+            throw new StartRefusedException(
+                $"{Wording.LacksLines(_folder!.Path)} If they are permanently lost, see {Wording.LostMajority}.");
+        await (options.BeforeServing?.Invoke(new(Queries!, Request, _listeners!.TryBind), cancellationToken) ?? Task.CompletedTask);
+        _listeners!.Bind();
+        new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();
+    }
+
+    /// <summary>Accepts peers, and dials them unless this server is a clone. It must accept first, because it may probe itself.</summary>
+    private async Task StartLinks(PeerLinks links)
+    {
+        var diskId = await Queries!.Ask(static server => server.DiskId);
+        links.UseDisk(diskId);
+        _listeners!.AcceptPeers();
+        var clones = new CloneCheck(options.Settings, _folder!.Path, diskId, links, PeerEndpoint?.Port);
+        await clones.Start(Queries, _kernel!.Ended);
+        links.Start();
+        _ = Watch(clones.Finding);
+    }
+
+    /// <summary>Runs a step of the start that follows recovery, and stops the kernel if it fails.</summary>
+    private async Task StopIfFails(Func<Task> step)
+    {
         try
         {
-            if (runner.LacksLinks)
-                throw new StartRefusedException(
-                    $"{Wording.LacksLines(_folder!.Path)} If they are permanently lost, see {Wording.LostMajority}.");
-            await (options.BeforeServing?.Invoke(new(Queries!, Request, _listeners!.TryBind), cancellationToken) ?? Task.CompletedTask);
-            _listeners!.Bind();
-            new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();
+            await step();
         }
         catch (Exception e)
         {
@@ -297,9 +315,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             await Task.Delay(5, CancellationToken.None);
     }
 
-    private async Task Watch(KernelThread kernel)
+    private async Task Watch(Task<string?> reasonToStop)
     {
-        if (await kernel.Ended is not { } failure)
+        if (await reasonToStop is not { } failure)
             return;
         Failure = failure;
         HostLog.Failed(log, failure);

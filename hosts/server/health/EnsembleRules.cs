@@ -22,7 +22,7 @@ internal static class EnsembleRules
         List<Problem?> problems = [.. members.Select(static member => member.Obstacle)];
         problems.Add(joinObstacle is null ? OwnProblem(status) : ProblemKinds.CannotJoin.At(status.Id, joinObstacle));
         problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Check(member, status)));
-        if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
+        if (status is { FailuresSurvived: null, Restraint: not Restraint.FormerStandalone } && problems.TrueForAll(static problem => problem is null))
             problems.Add(NoLeader());
         problems.AddRange(LinkRules.Check(status.Members));
 
@@ -166,7 +166,8 @@ internal static class EnsembleRules
         var members = string.Join(", ", status.Members.Select(static member => member.Id));
         return ProblemKinds.EnsemblesMixed.With(
             $"The server lines mix two clusters: this one with members {members}, and another with server {string.Join(", ", foreign)}.",
-            "Inspect the data in both before you change any directory: quorate ls / --dir PATH");
+            "Inspect the data in both before you change any directory: "
+            + (status.Restraint is Restraint.FormerStandalone ? "quorate inspect PATH --tree" : "quorate ls / --dir PATH"));
     }
 
     private static Problem? ServesAlone(ServerStatus status, ServerOptions options, MemberList? list)
@@ -174,11 +175,10 @@ internal static class EnsembleRules
         var hasDataOfSingleServer = list is { IsReconfigured: false, Members.Count: 1 } && status.Self is not null;
         if (!hasDataOfSingleServer || options.Settings.Ensemble.Count <= 1 || options.Settings.MembersFile is not null)
             return null;
-        if (status.Restraint is Restraint.FormerStandalone)
-            return null;   // OwnProblem reports it
+        var wait = status.Restraint is Restraint.FormerStandalone ? " It serves no clients until a majority of them has joined it." : "";
         return ProblemKinds.SingleServerData.At(
             status.Id,
-            "This server is the only member despite its server lines, because its data comes from a standalone server.",
+            $"This server is the only member despite its server lines, because its data comes from a standalone server.{wait}",
             "To grow a cluster from its data, start the others as new servers, and add them: quorate members add");
     }
 
@@ -205,7 +205,7 @@ internal static class EnsembleRules
         if (status.Leader is null && status.Members.Any(static member => member is { HasOtherEnsemble: true, Obstacle: null }))
             return AmongOtherEnsemble(status);
         if (status.Restraint is Restraint.FormerStandalone)
-            return AwaitsMajorityOfLines(status);
+            return null;   // CheckSetup reports this, with advice that depends on the other servers' data
         if (status.Missing is not null)
             return NoMajority(status);
         if (status.Restraint is Restraint.LaxerRules)
@@ -225,11 +225,6 @@ internal static class EnsembleRules
             return ProblemKinds.NotServing.At(status.Id, "This member has no leader and is serving only reads.");
         return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
     }
-
-    private static Problem AwaitsMajorityOfLines(ServerStatus status) => ProblemKinds.SingleServerData.At(
-        status.Id,
-        "This server's data comes from a standalone server. It serves no clients until a majority of its lines' voters has joined it.",
-        "To keep this data, start the others with empty data directories, and add them: quorate members add");
 
     private static Problem NotAMember(ServerStatus status)
     {

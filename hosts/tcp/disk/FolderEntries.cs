@@ -3,6 +3,9 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Distinguishes a server's files from the other entries of its directories.</summary>
 internal static class FolderEntries
 {
+    /// <summary>The file that marks a data directory as a copy of a running member's.</summary>
+    public const string CloneName = "quorate.clone";
+
     public const string LockName = "quorate.lock";
     public const string HolderName = "quorate.pid";
     public const string ZooKeeperName = "version-2";
@@ -41,7 +44,7 @@ internal static class FolderEntries
     // A prefix such as "snapshot-" does not prove ownership: another program may have a snapshot-2024.tar.
     private static bool IsOwn(string name) =>
         DiskFiles.FileOf(name) is not null
-        || name is LockName or HolderName or "set-aside" or "quorate.following" or "quorate.taken-over"
+        || name is LockName or HolderName or "set-aside" or "quorate.following" or "quorate.taken-over" or CloneName
         || name.StartsWith("quorate.journal-", StringComparison.Ordinal);
 
     /// <summary>

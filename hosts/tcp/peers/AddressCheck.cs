@@ -117,7 +117,10 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             "Keep the one with the member's current data. Stop the others, and remove their addresses from that DNS name.");
     }
 
-    private async Task<(LinkFailure? Problem, bool IsAccepted, ulong Process)> Try(string host)
+    /// <inheritdoc cref="PeerHandshake.FindOriginal"/>
+    public async Task<LinkFailure?> FindOriginal() => (await Try(address.Host, seeksOriginal: true)).Problem;
+
+    private async Task<(LinkFailure? Problem, bool IsAccepted, ulong Process)> Try(string host, bool seeksOriginal = false)
     {
         var accepted = default(CancellationToken?);
         try
@@ -128,7 +131,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             using var cut = (accepted = late.Token).Value.Register(socket.Dispose);
             using var transport = (await services.Dial(socket, new PlainTransport(socket), address.Host)).Transport;
             var handshake = new PeerHandshake(services.Self, transport);
-            var fault = await handshake.Probe(slot.Id);
+            var fault = await (seeksOriginal ? handshake.FindOriginal() : handshake.Probe(slot.Id));
             if (fault != PeerFault.None)
                 return (handshake.FailureOf(fault, address), true, 0);
             _foundProcess = handshake.ProcessId;

@@ -31,7 +31,7 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
 
     private const int VersionAt = 6, KindAt = 8, FaultAt = 9, FromAt = 10, ToAt = 11, FlagsAt = 12, RunAt = 16, PayloadAt = 32;
     private const ushort Version = 6;
-    private const byte HasSecretFlag = 1;
+    private const byte HasSecretFlag = 1, ComparesDisksFlag = 2;
 
     private readonly ReadOnlySpan<byte> _bytes = bytes;
 
@@ -49,6 +49,9 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
 
     public bool HasSecret => (_bytes[FlagsAt] & HasSecretFlag) != 0;
 
+    /// <summary>Whether this hello asks for no link, but whether the recipient runs on a copy of the sender's data directory.</summary>
+    public bool ComparesDisks => (_bytes[FlagsAt] & ComparesDisksFlag) != 0;
+
     /// <summary>A random id of the sender's process, chosen at its start.</summary>
     public ulong ProcessId => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[RunAt..]);
 
@@ -62,8 +65,13 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
         return BinaryPrimitives.ReadUInt16LittleEndian(prefix[VersionAt..]) == Version ? PeerFault.None : PeerFault.VersionMismatch;
     }
 
-    public static byte[] Hello(LocalPeer self, ServerId to, ReadOnlySpan<byte> nonce) =>
-        Write(HandshakeRecordKind.Hello, PeerFault.None, self, to, nonce);
+    public static byte[] Hello(LocalPeer self, ServerId to, ReadOnlySpan<byte> nonce, bool comparesDisks = false)
+    {
+        var hello = Write(HandshakeRecordKind.Hello, PeerFault.None, self, to, nonce);
+        if (comparesDisks)
+            hello[FlagsAt] |= ComparesDisksFlag;
+        return hello;
+    }
 
     public static byte[] StartTls(LocalPeer self, ServerId to, ReadOnlySpan<byte> proof) =>
         Write(HandshakeRecordKind.StartTls, PeerFault.None, self, to, proof);

@@ -13,6 +13,9 @@ internal sealed class LocalPeer(ServerId id, string? secret, Reloadable<PeerSecr
     /// <summary>A random id, chosen when the process started. It distinguishes two processes with the same server id.</summary>
     public ulong ProcessId { get; } = SecureRandom.Next();
 
+    /// <summary>The id of the server's data directory. It is set before the first handshake, and never sent.</summary>
+    public ulong DiskId { get; set; }
+
     /// <summary>The secrets that the members share.</summary>
     public PeerSecrets Secrets => secretFile?.Current ?? _configured;
 }

@@ -53,6 +53,11 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
 
     private static ReadOnlySpan<byte> ResponderRoleBeforeTls => "plain called"u8;
 
+    // The disk id is part of these roles, so their proofs match only between copies of one data directory.
+    private byte[] CloneRole => [.. "clone"u8, .. Encoding.ASCII.GetBytes($"{self.DiskId:x16}")];
+
+    private byte[] OriginalRole => [.. "original"u8, .. Encoding.ASCII.GetBytes($"{self.DiskId:x16}")];
+
     private PeerTlsTransport? Tls => Transport as PeerTlsTransport;
 
     private bool NeedsTls => _secrets.HasSecret && Tls is null;
@@ -103,10 +108,36 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
         return hasReachedItself ? PeerFault.None : fault;
     }
 
-    private async Task<PeerFault> ExchangeHellos(ServerId expected)
+    /// <summary>
+    /// Returns no fault if another process proves that it has this member's id, secret and disk id. Returns
+    /// <see cref="PeerFault.ProbeOnly"/> if this process answers.
+    /// </summary>
+    public async Task<PeerFault> FindOriginal()
+    {
+        var fault = await ExchangeHellos(self.Id, comparesDisks: true);
+        if (fault != PeerFault.None)
+            return fault;
+        await Send(HandshakeRecord.Proof(self, Peer, Prove(CloneRole)));
+        fault = await Receive(HandshakeRecordKind.Proof);
+        return fault != PeerFault.None || IsProved(OriginalRole) ? fault : PeerFault.SecretMismatch;
+    }
+
+    /// <summary>Answers <see cref="FindOriginal"/>. The connection ends either way.</summary>
+    private async Task<PeerFault> AnswerClone()
+    {
+        _responderHello = HandshakeRecord.Hello(self, Peer, Nonce());
+        await Send(_responderHello);
+        if (await Receive(HandshakeRecordKind.Proof) != PeerFault.None || !TrySelectProvedSecret(CloneRole))
+            return await Refuse(PeerFault.DuplicateId);
+        await Send(HandshakeRecord.Proof(self, Peer, Prove(OriginalRole)));
+        await Transport.Shutdown();
+        return PeerFault.DuplicateId;
+    }
+
+    private async Task<PeerFault> ExchangeHellos(ServerId expected, bool comparesDisks = false)
     {
         Peer = expected;
-        _initiatorHello = HandshakeRecord.Hello(self, expected, Nonce());
+        _initiatorHello = HandshakeRecord.Hello(self, expected, Nonce(), comparesDisks);
         await Send(_initiatorHello);
         var fault = await Receive(HandshakeRecordKind.Hello);
         if (fault != PeerFault.None)
@@ -132,6 +163,8 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport, Func<Ta
             _initiatorHello = [.. _record];
             fault = CheckInitiator();
         }
+        if (fault == PeerFault.DuplicateId && !IsRefusedByPeer && new HandshakeRecord(_record).ComparesDisks)
+            return await AnswerClone();
         var takesNoRefusal = IsRefusedByPeer || fault is PeerFault.UnknownProtocol or PeerFault.Incomplete;
         if (fault != PeerFault.None)
             return takesNoRefusal ? fault : await Refuse(fault);

@@ -185,6 +185,12 @@ internal sealed class PeerLinks : IDisposable
     public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) =>
         new AddressCheck(SlotOf(id), address, _services).FindProblemOrDuplicate();
 
+    /// <summary>Records the id of the data directory, by which this server recognizes its clones. Call it before accepting peers.</summary>
+    public void UseDisk(ulong diskId) => _services.Self.DiskId = diskId;
+
+    /// <inheritdoc cref="PeerHandshake.FindOriginal"/>
+    public Task<LinkFailure?> FindOriginal(PeerAddress own) => new AddressCheck(SlotOf(_services.Self.Id), own, _services).FindOriginal();
+
     /// <summary>
     /// Returns a failure for each linked member that is reachable with the current TLS options but not with the given ones.
     /// </summary>

@@ -28,7 +28,7 @@ internal sealed class FormerStandalone(ServerContext context)
         _mayServe = _mayServe || !HasOutgrownMembership || HasMajorityOfLines();
         if (!_mayServe && !IsWaiting)
             context.Trace.Log(LogSeverity.Warning, 0, "This server's data comes from a standalone server. It will not serve clients until "
-                + "a majority of the voters in its server lines has joined it. Start the others with empty data directories.");
+                + "a majority of the voters in its server lines has joined it. Run quorate status for the next steps.");
         IsWaiting = !_mayServe;
     }
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
@@ -14,6 +15,16 @@ namespace Quorate.Tests.Hosts.Health;
 /// </summary>
 public sealed class RuleTests
 {
+    [Fact]
+    public void A_member_that_the_clusters_access_rules_restrain_is_told_which_keys_to_set()
+    {
+        var laxer = Assert.Single(EnsembleRules.Check(Facts.Healthy with { Restraint = Restraint.LaxerRules }, null, []));
+        Assert.Contains("quorate.closed and skipACL", laxer.NextStep, StringComparison.Ordinal);
+        var withoutKey = SettingRules.CheckClosure(Facts.Healthy with { Restraint = Restraint.ClosedWithoutKey });
+        Assert.Equal(["quorate.closed"], withoutKey!.ExpectedWhileChanging!);
+        Assert.Null(SettingRules.CheckClosure(Facts.Healthy));
+    }
+
     [Theory]
     [InlineData(SocketError.TryAgain, "name-server-silent"), InlineData(SocketError.HostNotFound, "name-unknown")]
     [InlineData(SocketError.ConnectionRefused, "member-unreachable")]
