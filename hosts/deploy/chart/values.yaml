@@ -33,6 +33,9 @@ resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
 
+# The requests of the jobs for backups, restores and scaling. Raise them if your platform has a minimum, such as 500m on GKE Autopilot.
+jobRequests: { cpu: 50m, memory: 32Mi }
+
 backup:
   schedule: ""   # a cron expression, such as "0 * * * *"; empty disables backups
   keep: 24       # the number of backups to keep

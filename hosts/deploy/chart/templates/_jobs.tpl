@@ -28,6 +28,7 @@ A job that runs a command of quorate. It needs neither the network nor the API o
   command   the arguments of the command
   member    the number of the pod whose volume, with its control socket, is at /data; without it, /data is empty
   stopped   true: the job starts when all members are gone. Otherwise it runs on the node of that member.
+  trial     true: with stopped, the job has the same scheduling rule, but for pods that do not exist
   anywhere  true: that member has no node
   backups   true: the volume of the backups is at /backups
   retries   how often the job is repeated after a failure
@@ -56,7 +57,9 @@ template:
         requiredDuringSchedulingIgnoredDuringExecution:
           - topologyKey: kubernetes.io/os   # the same on all nodes that can run a member
             labelSelector:
-              matchLabels: {{ include "quorate.labels" $ }}
+              {{- $members := include "quorate.labels" $ | fromYaml }}
+              {{- if .trial }}{{ $_ := set $members "app.kubernetes.io/name" "quorate-none" }}{{ end }}
+              matchLabels: {{ toJson $members }}
     {{- else if and (hasKey . "member") (not .anywhere) }}
     affinity:
       podAffinity:
@@ -68,10 +71,11 @@ template:
     containers:
       - name: quorate
         {{- include "quorate.containerSettings" $ | nindent 8 }}
-        args: {{ toStrings .command | toJson }}
+        args: {{ toStrings .command | toJson | replace "$" "$$" }}
         # Low requests let the job fit on a member's node. It needs a member's limits, because verifying a backup loads all data.
         resources:
-          requests: { cpu: 50m, memory: 32Mi }
+          {{- /* An upgrade with --reuse-values does not get the defaults of values.yaml. */}}
+          requests: {{ $.Values.jobRequests | default (dict "cpu" "50m" "memory" "32Mi") | toJson }}
           limits: {{ $.Values.resources.limits | default dict | toJson }}
         volumeMounts:
           - { name: data, mountPath: /data }

@@ -123,7 +123,8 @@ spec:
         {{- range $key, $value := .Values.config }}
         {{- /* Helm reads all numbers as floats, and would print a million as 1e+06. */}}
         {{- $text := kindIs "float64" $value | ternary (int64 $value) $value }}
-        - { name: QUORATE_{{ $key | trimPrefix "quorate." | replace "." "_" }}, value: {{ quote $text }} }
+        {{- /* Kubernetes expands $(NAME), and reduces $$ to $. */}}
+        - { name: QUORATE_{{ $key | trimPrefix "quorate." | replace "." "_" }}, value: {{ quote $text | replace "$" "$$" }} }
         {{- end }}
       ports:
         - { name: peer, containerPort: 2888 }

@@ -21,12 +21,16 @@ this is in the pods of the members, so no pod can ever restore. The arguments ar
 {{- $seconds := dig "metadata" "annotations" "quorate/max-session-seconds" 0 $former | max (include "quorate.maxSessionSeconds" $) }}
 {{- $trial := dict "root" $ "events" $events "backups" true }}
 {{- $stopped := dict "root" $ "events" $events "stopped" true "waits" $seconds }}
-{{- $restore := list "restore" $file "--to" "/data/quorate" }}
+{{- $restore := list "restore" $file "--to" "/data/quorate" "--no-wait" }}
 ---
 # Check the backup first, so that a wrong name or a corrupt file fails the command before the cluster is stopped.
 {{ include "quorate.hookJob" (merge (dict "name" "find" "weight" 1 "command" (list "hook" "find-backup" $file)) $trial) }}
 ---
-{{ include "quorate.hookJob" (merge (dict "name" "check" "weight" 2 "command" (append $restore "--no-wait")) $trial) }}
+{{ include "quorate.hookJob" (merge (dict "name" "check" "weight" 2 "command" $restore) $trial) }}
+---
+# Try the scheduling rule of the jobs below, so that an admission policy rejects it before the cluster is stopped.
+{{ include "quorate.hookJob" (dict "root" $ "events" $events "name" "admission" "weight" 2 "stopped" true "trial" true
+  "command" (list "version")) }}
 {{- range $cluster.volumes }}
   {{- $node := lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) | dig "spec" "nodeName" "" }}
 ---
@@ -43,6 +47,7 @@ this is in the pods of the members, so no pod can ever restore. The arguments ar
 {{- $wait := list "hook" "retire" "/data/quorate" $seconds }}
 {{ include "quorate.hookJob" (merge (dict "name" "wait" "weight" 11 "member" $first "backups" true "command" $wait) $stopped) }}
 ---
+# The job above has waited for the stopped cluster's clients, so the restore does not wait again.
 {{ include "quorate.hookJob" (merge (dict "name" "restore" "weight" 12 "member" $first "backups" true "command" $restore) $stopped) }}
 {{- /* Also retire the data on removed members' volumes, because the cluster may grow again. */}}
 {{- $retire := list "hook" "retire" "/data/quorate" 0 }}

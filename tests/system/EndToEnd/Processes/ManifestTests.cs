@@ -1,3 +1,4 @@
+using System.Globalization;
 using YamlDotNet.RepresentationModel;
 
 namespace Quorate.Tests.EndToEnd.Processes;
@@ -132,6 +133,45 @@ public sealed class ManifestTests
         var chart = await Manifest.Render("quorate", values, Cancel);
         var file = Kind(chart.Where(static document => document.Text("metadata", "name") == "quorate-members"), "ConfigMap");
         Assert.Equal(seconds, file.Text("metadata", "annotations", "quorate/max-session-seconds"));
+    }
+
+    [Fact]
+    public async Task A_dollar_sign_in_a_setting_is_escaped_for_Kubernetes()
+    {
+        var chart = await Manifest.Render("quorate", @"config.ssl\.keyStore\.password=pa$$word$(HOME)", Cancel);
+        Assert.Contains("pa$$$$word$$(HOME)", $"{Kind(chart, "StatefulSet")}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_restore_tries_the_scheduling_rule_of_its_jobs_before_it_stops_the_members_and_waits_only_once()
+    {
+        using var chart = new TempFolder();
+        var source = Path.Combine(Manifest.Folder, "chart");
+        Directory.CreateDirectory(chart["templates"]);
+        foreach (var file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
+            File.Copy(file, chart[Path.GetRelativePath(source, file)]);
+        // helm template sees no cluster, so replace the lookups with the description of a running one.
+        chart.Write("templates/_cluster.tpl", File.ReadAllText(chart["templates/_cluster.tpl"])
+            .Replace("define \"quorate.cluster\"", "define \"quorate.unused\"", StringComparison.Ordinal) + """
+            {{- define "quorate.cluster" -}}
+            { "isVisible": true, "replicas": 3, "ready": [0, 1, 2], "volumes": [0], "restores": true,
+              "claims": { "data-quorate-0": true, "quorate-backups": true } }
+            {{- end }}
+            """);
+        var all = Manifest.Parse(await Manifest.Helm(Cancel, "template", "quorate", chart.Path, "--set", "restore=x,jobRequests.cpu=500m"));
+
+        var stop = all.Single(static it => it.Text("kind") == "StatefulSet" && it.Text("spec", "replicas") == "0");
+        var jobs = all.Where(static it => it.Text("kind") == "Job")
+            .Where(static it => $"{it}".Contains("kubernetes.io/os", StringComparison.Ordinal)).ToList();
+        var trial = Assert.Single(jobs, job => Weight(job) < Weight(stop));
+        Assert.Contains("quorate-none", $"{trial}", StringComparison.Ordinal);
+        Assert.All(jobs, static job => Assert.Equal("500m", Container(job).Text("resources", "requests", "cpu")));
+        var restore = jobs.Single(static job => job.Text("metadata", "name") == "quorate-restore");
+        Assert.Contains("--no-wait", Container(restore).Nodes("args").Select(static it => it.Text()));
+
+        static int Weight(YamlNode hook) =>
+            int.Parse(hook.Text("metadata", "annotations", "helm.sh/hook-weight"), CultureInfo.InvariantCulture);
+        static YamlNode Container(YamlNode job) => job.Nodes("spec", "template", "spec", "containers").Single();
     }
 
     private static string PlainPortOf(IEnumerable<YamlNode> chart) =>
