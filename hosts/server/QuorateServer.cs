@@ -110,6 +110,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
             HostLog.Message(log, note.Level, note.Text);
+        SessionTimeoutFile.Update(_folder.Path, settings.MaxSessionTimeout);
         // This wait can be long. Lock the data directory first, so that quorate commands can see that a server is starting.
         await WaitForOwnMachine(cancellationToken);
         var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;

@@ -64,6 +64,9 @@ internal static class Deployments
             Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "probe" ? plan with { Workload = "watchers" } : plan)],
             Faults = isTwice ? [] : [.. new SwarmFaults(scenario).Draw().Where(static it => !it.IsCorruption && it.Kind != FaultKind.Jump)],
         };
+        // A restore waits for maxSessionTimeout, and the new cluster must start while the clients are still active.
+        var longest = scenario.Clients.Select(static plan => plan.SessionTimeout).Append(scenario.Settings.MinSessionTimeout).Max();
+        scenario = scenario with { Settings = scenario.Settings with { MaxSessionTimeout = longest } };
         string[] faults = ["at 2.5s backup leader", "at 3s kill leader for 200ms", Cutover(4000), Cutover(16_000)];
         return WithFaults(scenario, isTwice ? faults : faults[..^1]);
 

@@ -51,11 +51,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (reader.Summary is not { } copy || !copy.IsConfirmed)
             return;
         var restore = new FolderRestore(reader, world.Seed + (ulong)Count + 1, target.Clock.Read(world.Now).Wall);
-        // The restore command computes its waiting period only from the sessions in the backup. As the command advises the operator, also
-        // wait until the sessions opened after the backup have timed out.
-        var wait = History.Model.OpenSessions.Select(session => History.Find(new(session.Value))!).Where(opened => opened.Zxid > copy.Zxid)
-            .Select(static opened => opened.Timeout).Append(restore.Cutover!.Wait).Max();
-        Replace(target, restore.Begin, restore.Completed, wait);
+        Replace(target, restore.Begin, restore.Completed, restore.Cutover!.Wait);
         _tellCheckers = () =>
         {
             History.Restored(copy.Zxid, reader.Machine.Zxid);

@@ -8,11 +8,16 @@ internal sealed partial class BackupPipe : IDisposable
     /// <summary>The file name that stands for standard input or standard output.</summary>
     public const string Standard = "-";
 
+    private const string Redirect = "Pipe or redirect the backup: (umask 077; quorate snapshot --to - | gzip > FILE)";
+
     private readonly Stream _target;
     private readonly DirectoryInfo _drafts;
 
     private BackupPipe(Stream target)
     {
+        if (target is FileStream file && !PrivateFiles.TryRestrict(file.SafeFileHandle))
+            throw new StartRefusedException("Other users could read the backup, and only the file's owner can change that. "
+                + "Delete the file, and run umask 077 before you redirect the backup to it.");
         try
         {
             _target = target;
@@ -32,7 +37,7 @@ internal sealed partial class BackupPipe : IDisposable
     /// Opens the given target if it is a pipe, device or descriptor. Returns null for a regular or new file. If the target is stdout,
     /// console messages are redirected to stderr, so that they do not corrupt the backup.
     /// </summary>
-    /// <exception cref="StartRefusedException">The target is a terminal, or no temporary directory can be created.</exception>
+    /// <exception cref="StartRefusedException">The target is a terminal or not private, or no draft can be created.</exception>
     public static BackupPipe? Open(string to)
     {
         if (to != Standard && !PrivateFiles.IsStream(to))
@@ -45,10 +50,10 @@ internal sealed partial class BackupPipe : IDisposable
             if (OperatingSystem.IsWindows() || IsTerminal((int)target.SafeFileHandle.DangerousGetHandle()) == 0)
                 return new(target);
             target.Dispose();
-            throw new StartRefusedException($"{to} is a terminal. Pipe or redirect the backup: --to - | gzip > FILE");
+            throw new StartRefusedException($"{to} is a terminal. {Redirect}");
         }
         if (!Console.IsOutputRedirected)
-            throw new StartRefusedException("Standard output is a terminal. Pipe or redirect the backup: --to - | gzip > FILE");
+            throw new StartRefusedException($"Standard output is a terminal. {Redirect}");
         Console.SetOut(IsStandardOutput("/proc/self/fd/2") ? TextWriter.Null : Console.Error);
         Terminal.Block(descriptor: 1);
         // Write to descriptor 1 directly. .NET's console stream ignores a broken pipe, so a truncated backup would appear to succeed.

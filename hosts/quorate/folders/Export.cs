@@ -31,7 +31,7 @@ internal static class Export
             Znodes keep their Stat and ACL. Zxids continue in a later epoch, so ZooKeeper accepts clients that were connected to
             Quorate. Imported sessions and sessions opened during a rollback window are preserved. All others are dropped, along
             with their ephemerals. Their clients may keep using their locks for one session timeout, so the command waits for the
-            longest timeout (at least 4 s).
+            longest timeout (at least 4 s). If the data may be missing sessions, it waits for maxSessionTimeout.
 
             Exit codes:
             0: success.
@@ -68,14 +68,15 @@ internal static class Export
             // Skip the safety delay if the cluster keeps running. The delay lets the clients' sessions time out, which cannot begin until
             // it stops.
             var wait = new CutoverWait(isSkipped: noWait || (isRunning && !stopWrites));
-            var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began)
+            var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began, SessionTimeoutFile.Read(source))
                 : isRunning ? await OfRunning(source, waitMax, wait.Began, cancel)
                 : File.Exists(source) ? Of(BackupFile.Read(source), source, wait.Began)
                 : throw new StartRefusedException($"{source} does not exist. Specify a member's data directory or a backup file.");
             if (export is not { Summary: { } summary, Cutover: { } cutover })
                 throw new StartRefusedException($"{source}: {export.Refusal}");
             var superblock = isStopped ? Superblock(source) : null;
-            await wait.Pass(cutover, cancel);
+            var mayMissSessions = !export.IsFinal || !summary.IsComplete;
+            await wait.Pass(cutover, mayMissSessions, cancel);
             // Every startup rewrites the superblock, so comparing it also detects a server that started and stopped again.
             if (isStopped && (FolderHolder.Of(source) is not null || !Superblock(source).SequenceEqual(superblock)))
                 throw new StartRefusedException($"A server was started on {source} during the export, so its writes would be missing. "
@@ -85,7 +86,7 @@ internal static class Export
             if (!export.IsFinal)
                 Console.WriteLine($"Warning: Writes made after the {(isRunning ? "start of this command" : "backup")} will be missing from "
                     + "ZooKeeper, even if they were acknowledged. To avoid data loss, export a running member with --stop-writes.");
-            wait.Print(cutover, hasAllSessions: export.IsFinal && summary.IsComplete);
+            wait.Print(cutover, mayMissSessions);
             return 0;
         }
         catch (StartRefusedException e) when (mayHaveStoppedWrites)

@@ -75,7 +75,7 @@ internal static class ImportCommand
         if (import.Refusal is { } refusal)
             throw new StartRefusedException(refusal);
         var cutover = import.CutoverAt(wait.Began);
-        await wait.Pass(cutover, cancel);
+        await wait.Pass(cutover, mayMissSessions: false, cancel);
         NewFolder.Write(folder, first => import.Begin(SecureRandom.Next(), cutover, first), import.Completed);
         if (!import.IsDurable)
             return NewFolder.Fail(folder, import.Failure, "imported");
@@ -84,7 +84,7 @@ internal static class ImportCommand
         if (folder.Path == files.DataDir)
             new TakeoverFiles(folder.Path, folder.LogPath).Commit(import.Summary!.LastZxid);
         Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
-        wait.Print(cutover, hasAllSessions: true);
+        wait.Print(cutover, mayMissSessions: false);
         Console.WriteLine("If other servers served clients after this data was written, their sessions are missing. "
             + "In that case, stop those servers and wait for their longest session timeout before starting the new ones.");
         return 0;

@@ -24,8 +24,7 @@ internal static class Restore
             sessions expire and open new ones. Zxids continue in a later epoch derived from the clock.
 
             Stop the old cluster first. Its clients may keep using their locks for one more session timeout, so the command waits
-            for the longest timeout in the backup (at least 4 s). It also prints how long you must wait for sessions opened after
-            the backup.
+            for the cluster's maxSessionTimeout, or 60 s if the backup does not record it.
 
             Exit codes:
             0: success.
@@ -58,12 +57,12 @@ internal static class Restore
         if (restore.Cutover is not { } cutover)
             throw new StartRefusedException($"{file}: {restore.Refusal}");
         using var folder = DataFolder.Fresh(to, "restore");
-        await wait.Pass(cutover, cancel);
+        await wait.Pass(cutover, mayMissSessions: true, cancel);
         NewFolder.Write(folder, restore.Begin, restore.Completed);
         if (!restore.IsDurable)
             return NewFolder.Fail(folder, restore.Failure, "restored");
         Print(summary, file, folder.Path);
-        wait.Print(cutover, hasAllSessions: false);
+        wait.Print(cutover, mayMissSessions: true);
         return 0;
     }
 

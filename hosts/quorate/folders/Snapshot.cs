@@ -5,7 +5,7 @@ namespace Quorate.Cli;
 /// <summary>quorate snapshot: makes a backup of a running ensemble through any of its members, or of a single stopped member.</summary>
 internal static class Snapshot
 {
-    private const int Failed = 2;
+    private const int Failed = 2, Incomplete = 3;
 
     public static Command Command()
     {
@@ -37,6 +37,7 @@ internal static class Snapshot
             0: success.
             1: rejected; nothing was written.
             2: the file could not be written.
+            3: the file was written, but the member's data is corrupt, so acknowledged writes may be missing.
             """) { folder, dir, to, zxid, logs, wait, force, MemberFolder.RefusedServer() };
         command.SetAction((parsed, cancel) => Run(
             MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
@@ -71,11 +72,11 @@ internal static class Snapshot
             using var file = new BackupFile(pipe?.Draft ?? to, force);
             var isRunning = zxid is null && FolderHolder.Of(folder) is not null;
             if (zxid is { } earlier)
-                Write(FolderHistory.Read(folder, Path.GetFullPath(logs ?? dataLogDir ?? folder), () => new(earlier)), file);
+                Write(FolderHistory.Read(folder, Path.GetFullPath(logs ?? dataLogDir ?? folder), () => new(earlier)), folder, file);
             else if (isRunning)
                 await OfRunning(folder, file, timeout, cancel);
             else
-                Write(ReadStopped(folder, logs ?? dataLogDir, replacesFile: pipe is null && File.Exists(to)), file);
+                Write(ReadStopped(folder, logs ?? dataLogDir, replacesFile: pipe is null && File.Exists(to)), folder, file);
             var summary = file.Finish();
             pipe?.Send();
             // If root wrote the backup into a directory owned by the server's user, make that user the file's owner. This exposes nothing,
@@ -92,7 +93,10 @@ internal static class Snapshot
             var name = pipe is null ? ShellText.Quoted(to) : "FILE";
             var consent = summary.IsConfirmed || summary.IsEarlier ? "" : " --unconfirmed";
             ReportRows.Write("restore it", $"quorate restore {name} --to NEWDIR{consent}");
-            return 0;
+            // A script must not mistake a partial backup for a good one, and rotate the good ones away.
+            return summary.LacksAcknowledged
+                ? CommandLines.Fail($"the backup in {target} may be missing acknowledged writes. Keep your older backups.", Incomplete)
+                : 0;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
         {
@@ -125,11 +129,14 @@ internal static class Snapshot
         return inspection;
     }
 
-    private static void Write(FolderInspection inspection, BackupFile file)
+    private static void Write(FolderInspection inspection, string folder, BackupFile file)
     {
         if (inspection.FailedEntry is { } failure)
             throw new StartRefusedException(failure);
-        var backup = new FolderBackup(inspection, new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+        var backup = new FolderBackup(inspection, new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
+        {
+            MaxSessionTimeout = SessionTimeoutFile.Read(folder),
+        };
         new DirectDisk(file).Run(backup.Begin, (ticket, outcome, _, next) => backup.Completed(ticket, outcome, next));
         if (!backup.IsFinished)
             throw new IOException(backup.Failure);

@@ -120,6 +120,26 @@ internal static class PrivateFiles
     public static void Restrict(string path) => _ = !OperatingSystem.IsWindows() && Tighten(path, Others | UnixFileMode.UserExecute);
 
     /// <summary>
+    /// Makes an open file private, such as one that a shell has created for a redirect. Pipes and devices are left alone. Returns false if
+    /// others can read the file, and only another user could change that.
+    /// </summary>
+    public static bool TryRestrict(SafeFileHandle file)
+    {
+        if (OperatingSystem.IsWindows() || FileStatus.Of(file) is not { IsRegular: true } status || (status.Mode & Others) == 0)
+            return true;
+        try
+        {
+            File.SetUnixFileMode(file, status.Mode & ~Others);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The owner fails only on a file system without permissions, where no file is more private.
+            return status.Owner == FileStatus.User() || (status.Mode & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) == 0;
+        }
+    }
+
+    /// <summary>
     /// Removes group and world permissions from the server's files, and from their directory unless it is shared. On a group-owned volume,
     /// the group keeps its permissions.
     /// </summary>

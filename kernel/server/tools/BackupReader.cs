@@ -47,6 +47,9 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
 
     internal uint Format => _header!.Format;
 
+    /// <summary>The longest timeout of a session that was opened after the backup.</summary>
+    internal TimeSpan MaxSessionTimeout => _header!.MaxSessionTimeout ?? Cutover.AssumedSessionTimeout;
+
     /// <summary>Processes the next <c>Wanted</c> bytes of the backup file. Passing fewer signals the end of the file.</summary>
     public void Give(ReadOnlySpan<byte> bytes)
     {

@@ -21,6 +21,9 @@ internal sealed class Cutover
     /// </summary>
     internal const uint EpochMax = 0x7000_0000;
 
+    /// <summary>The maxSessionTimeout of a cluster whose copy does not record it: the default for a zoo.cfg without tickTime.</summary>
+    internal static readonly TimeSpan AssumedSessionTimeout = TimeSpan.FromSeconds(60);
+
     internal const string TermsUsedUp = "Its term is too high: zxids would run out.";
 
     /// <summary>
@@ -59,10 +62,7 @@ internal sealed class Cutover
         EphemeralsDeleted = ended.Ephemerals;
     }
 
-    /// <summary>
-    /// How long to wait between stopping the old cluster and starting the new one. It accounts only for sessions in the copied state, so
-    /// sessions opened after the copy was made may need longer to expire.
-    /// </summary>
+    /// <summary>How long to wait between stopping the old cluster and starting the new one.</summary>
     public TimeSpan Wait { get; }
 
     /// <summary>The number of sessions in the copied state that are closed instead of being carried over.</summary>
@@ -91,12 +91,15 @@ internal sealed class Cutover
     /// <param name="known">The newest term that the copied member knew.</param>
     /// <param name="now">The wall clock.</param>
     /// <param name="continues">Returns true for a session that stays open in the new cluster.</param>
-    internal static Cutover? From(Machine machine, Term known, WallTime now, Predicate<Session> continues)
+    /// <param name="missingTimeout">The longest timeout of a session that the copy may be missing; zero if it has them all.</param>
+    internal static Cutover? From(Machine machine, Term known, WallTime now, Predicate<Session> continues, TimeSpan missingTimeout)
     {
         var newest = new Term(Math.Max(Math.Max(known.Value, machine.AppliedTerm.Value), machine.Zxid.Epoch.Value));
         if (newest.Value + (ulong)TermsLeftOut > EpochMax)
             return null;
         var written = machine.AppliedTime;
-        return new(now, newest, written, termsAwaited: 2, TermsLeftOut, machine.ResetForNewEnsemble(newest.Next, continues));
+        var ended = machine.ResetForNewEnsemble(newest.Next, continues);
+        var longest = Math.Max(ended.LongestTimeoutMilliseconds, (int)missingTimeout.TotalMilliseconds);
+        return new(now, newest, written, termsAwaited: 2, TermsLeftOut, ended with { LongestTimeoutMilliseconds = longest });
     }
 }

@@ -32,8 +32,13 @@ internal sealed class FolderBackup
     /// <summary>Why the snapshot could not be written; null if there was no error.</summary>
     public string? Failure => _snapshot.Failure;
 
+    /// <summary>The member's maxSessionTimeout, which its journal and snapshots do not record; null if it is not known.</summary>
+    public TimeSpan? MaxSessionTimeout { get; init; }
+
     /// <summary>The header of the backup file, available once the snapshot is finished.</summary>
-    public byte[] Header => _inspection.Header(_snapshot.Pointer, _snapshot.Bytes, _snapshot.Digest, _taken).Write();
+    public byte[] Header =>
+        (_inspection.Header(_snapshot.Pointer, _snapshot.Bytes, _snapshot.Digest, _taken) with { MaxSessionTimeout = MaxSessionTimeout })
+        .Write();
 
     /// <summary>
     /// Starts writing the snapshot. The caller must execute each disk request in <paramref name="effects"/> and pass its result to

@@ -35,7 +35,7 @@ internal sealed class FolderExport
     public FolderExport(BackupReader backup, WallTime now)
         : this(
             backup.Machine, backup.Summary!.NewestTerm, now, backup is { Machine.WritesAreStopped: true, Summary.IsConfirmed: true },
-            backup.Summary is { IsConfirmed: true, LacksAcknowledged: false } or { IsEarlier: true })
+            backup.Summary is { IsConfirmed: true, LacksAcknowledged: false } or { IsEarlier: true }, backup.MaxSessionTimeout)
     {
         Invariant.Holds(backup.Summary is not null);
     }
@@ -43,17 +43,20 @@ internal sealed class FolderExport
     /// <summary>Exports the data directory of a stopped member.</summary>
     /// <param name="folder">A complete inspection that found no corruption. The export changes its state.</param>
     /// <param name="now">The wall clock.</param>
-    public FolderExport(FolderInspection folder, WallTime now)
-        : this(folder.Machine, folder.NewestTerm, now, isFinal: true, folder.IsComplete)
+    /// <param name="maxSessionTimeout">The member's maxSessionTimeout; null if it is not known.</param>
+    public FolderExport(FolderInspection folder, WallTime now, TimeSpan? maxSessionTimeout = null)
+        : this(
+            folder.Machine, folder.NewestTerm, now, isFinal: true, folder.IsComplete, maxSessionTimeout ?? Cutover.AssumedSessionTimeout)
     {
         Invariant.Holds(folder is { IsDone: true, Refusal: null, State: not null });
     }
 
-    private FolderExport(Machine machine, Term newest, WallTime now, bool isFinal, bool isComplete)
+    private FolderExport(Machine machine, Term newest, WallTime now, bool isFinal, bool isComplete, TimeSpan maxSessionTimeout)
     {
         _writer = new(machine);
         IsFinal = isFinal;
-        Cutover = Cutover.From(machine, newest, now, session => isFinal && session.HasZooKeeperPassword);
+        var missingTimeout = isFinal && isComplete ? TimeSpan.Zero : maxSessionTimeout;
+        Cutover = Cutover.From(machine, newest, now, session => isFinal && session.HasZooKeeperPassword, missingTimeout);
         if (Cutover is not null)
             Summary = Summarize(machine, new(Cutover.Term, 0), isComplete);
     }

@@ -34,7 +34,7 @@ internal sealed class FolderRestore
                 + "Omit --keep-sessions.";
             return;
         }
-        Cutover = Cutover.From(backup.Machine, backup.Summary.NewestTerm, now, _ => keepsSessions);
+        Cutover = Cutover.From(backup.Machine, backup.Summary.NewestTerm, now, _ => keepsSessions, backup.MaxSessionTimeout);
         if (Cutover is null)
             Refusal = Cutover.TermsUsedUp;
         else

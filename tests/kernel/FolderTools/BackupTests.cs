@@ -315,6 +315,34 @@ public class BackupTests
         Assert.Contains("there is trailing data after the end", Backups.Read([.. backup, 0]).Refusal, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(10, false), InlineData(150, false), InlineData(150, true)]
+    public void A_restore_waits_for_sessions_that_were_opened_after_the_backup(int maxSeconds, bool keepsSessions)
+    {
+        var (disk, longest) = (new MemoryDisk(), TimeSpan.FromSeconds(maxSeconds));
+        using var server = MemoryEnsemble.Start(Options() with { Disk = disk, Settings = new() { MaxSessionTimeout = longest } });
+        var backup = Backups.Read(Backups.Take(server, 0, disk));
+        Assert.Equal(0, backup.Summary!.Sessions);
+        Assert.Equal(longest, new FolderRestore(backup, seed: 1, default, keepsSessions).Cutover!.Wait);
+    }
+
+    [Fact]
+    public void A_restore_waits_a_minute_if_the_backup_does_not_record_the_session_timeout()
+    {
+        var backup = Populated();
+        BackupHeader.Read(backup, FormatVersion.Newest, out var header);
+        (header! with { MaxSessionTimeout = null }).Write().CopyTo(backup, 0);
+        Assert.Equal(TimeSpan.FromSeconds(60), new FolderRestore(Backups.Read(backup), seed: 1, default).Cutover!.Wait);
+    }
+
+    [Fact]
+    public void A_backup_with_a_corrupt_session_timeout_is_rejected()
+    {
+        var backup = Populated();
+        backup[BackupReader.HeaderBytes - 1] ^= 1;
+        Assert.Contains("corrupt", Backups.Read(backup).Refusal, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_backup_with_the_header_of_another_backup_is_rejected()
     {

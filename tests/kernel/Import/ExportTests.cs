@@ -76,13 +76,14 @@ public class ExportTests
         Assert.Empty(tree.Sessions);
         Assert.Null(tree.Find("/a"u8));
         Assert.Equal(
-            (1, 1, TimeSpan.FromSeconds(30)), (export.Cutover!.SessionsEnded, export.Cutover.EphemeralsDeleted, export.Cutover.Wait));
+            (1, 1, TimeSpan.FromSeconds(40)), (export.Cutover!.SessionsEnded, export.Cutover.EphemeralsDeleted, export.Cutover.Wait));
         Assert.Null(tree.Find("/b"u8));
         Assert.True(tree.Find("/zookeeper/config"u8)!.Data.IsEmpty);
         Assert.Equal((0, true), (export.Summary!.Sessions, export.Summary.IsComplete));
 
         // One member's data directory may lack the cluster's latest writes, so an export from it is flagged as incomplete.
-        Assert.False(new FolderExport(MemoryFolder.Inspect(disks[2]), default).Summary!.IsComplete);
+        var ofOneMember = new FolderExport(MemoryFolder.Inspect(disks[2]), default);
+        Assert.Equal((false, TimeSpan.FromSeconds(60)), (ofOneMember.Summary!.IsComplete, ofOneMember.Cutover!.Wait));
     }
 
     [Fact]

@@ -112,6 +112,7 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
             Ephemerals = machine.Tree.EphemeralCount,
             Sessions = machine.Sessions.Count,
             Membership = context.HardState.MembershipOf(machine),
+            MaxSessionTimeout = context.Settings.MaxSessionTimeout,
         };
     }
 

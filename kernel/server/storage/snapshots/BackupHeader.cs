@@ -3,13 +3,17 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The header of a backup file. It records where the backup came from, and summarizes its contents.</summary>
 /// <remarks>
 /// The header is a checksummed block of <see cref="Bytes"/> bytes. It is followed by a snapshot in the same format as in a data directory.
+/// The block's padding may end with a second checksummed block, which holds <see cref="MaxSessionTimeout"/>. It is optional, so it needs no
+/// format version: a reader that does not know it ignores the padding.
 /// </remarks>
 internal sealed record BackupHeader
 {
     public const int Bytes = 4096;
 
     private const ulong Magic = 0x5055_4B42_524F_5551;   // "QUORBKUP"
+    private const ulong TimeoutMagic = 0x454D_4954_524F_5551;   // "QUORTIME"
     private const int FixedBytes = 94;
+    private const int TimeoutAt = Bytes - SealedBlock.PrefixBytes - sizeof(uint);
     private const byte ConfirmedFlag = 1, LacksAcknowledgedFlag = 2, EarlierFlag = 4;
 
     public required ulong Ensemble { get; init; }
@@ -59,6 +63,9 @@ internal sealed record BackupHeader
     /// <summary>The cluster membership, in the consensus layer's encoding.</summary>
     public required byte[] Membership { get; init; }
 
+    /// <summary>The longest timeout that the member granted to a session; null if it is not known.</summary>
+    public TimeSpan? MaxSessionTimeout { get; init; }
+
     private byte Flags =>
         (byte)((IsConfirmed ? ConfirmedFlag : 0) | (LacksAcknowledged ? LacksAcknowledgedFlag : 0) | (IsEarlier ? EarlierFlag : 0));
 
@@ -83,6 +90,11 @@ internal sealed record BackupHeader
         Invariant.Holds(fields.Length == FixedBytes);
         fields.Bytes(Membership);
         SealedBlock.Seal(block, Magic, fields.Length, Format);
+        if (MaxSessionTimeout is { } timeout && LeavesRoomForTimeout(fields.Length))
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(SealedBlock.Payload(block.AsSpan(TimeoutAt)), (uint)timeout.TotalMilliseconds);
+            SealedBlock.Seal(block.AsSpan(TimeoutAt), TimeoutMagic, sizeof(uint));
+        }
         return block;
     }
 
@@ -93,6 +105,10 @@ internal sealed record BackupHeader
         var condition = SealedBlock.Read(block, Magic, out var payload, FixedBytes, newestFormat);
         if (condition != BlockCondition.Valid)
             return condition;
+        var timeoutBlock = LeavesRoomForTimeout(payload.Length) ? SealedBlock.At(block, TimeoutAt, Bytes - TimeoutAt) : default;
+        var ofTimeout = SealedBlock.Read(timeoutBlock, TimeoutMagic, out var timeout, sizeof(uint));
+        if (ofTimeout is not (BlockCondition.Valid or BlockCondition.Blank))
+            return BlockCondition.Corrupt;
         var fields = new FieldReader(payload);
         var (ensemble, member, flags) = (fields.ULong(), new ServerId(fields.Byte()), fields.Byte());
         header = new()
@@ -113,7 +129,10 @@ internal sealed record BackupHeader
             Ephemerals = (int)fields.UInt(),
             Sessions = (int)fields.UInt(),
             Membership = payload[FixedBytes..].ToArray(),
+            MaxSessionTimeout = timeout.IsEmpty ? null : TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(timeout)),
         };
         return BlockCondition.Valid;
     }
+
+    private static bool LeavesRoomForTimeout(int payloadBytes) => SealedBlock.PrefixBytes + payloadBytes <= TimeoutAt;
 }

@@ -33,7 +33,7 @@ public sealed class BackupPipeTests
         await using var server = await RunningServer.Start(folder["data"], cancel);
         var script = $$"""
             quorate() { "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" "$@"; }
-            mkdir drafts; export TMPDIR=$PWD/drafts DOTNET_EnableDiagnostics=0
+            umask 022; mkdir drafts; export TMPDIR=$PWD/drafts DOTNET_EnableDiagnostics=0
             (quorate export data --to - --no-wait 2>&1 || true) | grep 'cannot write to standard output'
             echo dataDir=$PWD/data > zoo.cfg.new; quorate export zoo.cfg.new --to by-name --no-wait
             mkdir ./-
@@ -52,6 +52,8 @@ public sealed class BackupPipeTests
             { quorate snapshot data --to -; echo end; } > shared
             quorate snapshot data --to /dev/fd/3 3>> shared
             test "$(grep -ao 'QUORBKUP' shared | wc -l)" = 2; grep -aq 'end$' shared
+            quorate snapshot data --to /dev/fd/3 3> described
+            test "$(stat -c %a redirected shared described | sort -u)" = 600
 
             quorate snapshot data --to - 2>&1 | cat > joined
             quorate snapshot data --to /dev/fd/3 3>&1 | cat >> joined
@@ -60,6 +62,11 @@ public sealed class BackupPipeTests
             if [ "$(id -u)" = 0 ]; then   # only the owner of a pipe may open it again
                 { chown 1234 /dev/fd/3; setpriv --bounding-set -all --inh-caps -all "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" \
                     snapshot data --to /dev/fd/3; } 3>&1 > /dev/null | quorate inspect -
+
+                touch foreign; chown 1234 foreign   # as with sudo -u quorate … > FILE
+                (setpriv --bounding-set -all --inh-caps -all "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" \
+                    snapshot data --to - 2>&1 > foreign || true) | grep 'run umask 077'
+                test ! -s foreign
             fi
 
             mkfifo pipe; mkdir -p volume/lost+found

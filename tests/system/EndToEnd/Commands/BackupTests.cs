@@ -146,8 +146,6 @@ public sealed class BackupTests
         Assert.Contains(
             "contains no Quorate data", await Command(1, "snapshot", server.Data, "--to", folder["backup"]), StringComparison.Ordinal);
         await server.Start(cancel);
-        // Keep this session's timeout below the default maxSessionTimeout, which the test later expects "quorate restore" to print as the
-        // time to wait.
         using (var client = await RawClient.Connect(server.Port, Timeout / 2, cancel))
             Assert.Equal(0, (await client.Create("/a", new byte[5000], 0, cancel)).Error);
         await Command(0, "snapshot", server.Data, "--to", folder["backup"]);
@@ -187,10 +185,22 @@ public sealed class BackupTests
 
         // A stopped standalone server has all committed data, so the restore does not need --unconfirmed.
         await Command(0, "snapshot", server.Data, "--to", folder["stopped"]);
-        var output = await Command(0, "restore", folder["stopped"], "--to", folder["new"], "--no-wait");
-        Assert.Contains("wait for the longest session timeout", output, StringComparison.Ordinal);
-        var usual = new ZooConfig().AddFile(folder.Write("least.cfg", "dataDir=/d\nclientPort=2181")).Build().Settings.MaxSessionTimeout;
-        Assert.Contains($"If that is {usual.TotalSeconds} s", output, StringComparison.Ordinal);
+        await Command(0, "restore", folder["stopped"], "--to", folder["new"], "--no-wait");
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Backups_of_a_running_and_of_a_stopped_server_record_its_maximum_session_timeout()
+    {
+        using var folder = new TempFolder();
+        await using var server = new QuorateProcess(new Dictionary<string, string>(Settings) { ["maxSessionTimeout"] = "150000" });
+        await server.Start(TestContext.Current.CancellationToken);
+        await Command(0, "snapshot", server.Data, "--to", folder["running"]);
+        await server.Kill();
+        await Command(0, "snapshot", server.Data, "--to", folder["stopped"]);
+        foreach (var backup in (string[])[folder["running"], folder["stopped"]])
+            Assert.Contains(
+                "150 s after this command began", await Command(0, "restore", backup, "--to", $"{backup}-data", "--no-wait"),
+                StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]

@@ -49,6 +49,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
     public async Task A_server_that_crashes_on_a_log_entry_can_be_restored_to_just_before_it()
     {
         var cancel = TestContext.Current.CancellationToken;
+        _server.Configure("maxSessionTimeout", "10000");   // the guide's restore waits this long
         await _server.Start(cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "--server", _server.Endpoint)).Code);
         await _server.Kill();
@@ -66,6 +67,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
         var zxid = Regex.Match(report.Output, @"--zxid (0x\w+)").Groups[1].Value;
         await Follow(blocks: 3.., zxid);
         _server.Configure("dataDir", $"{_server.Data}-new");
+        _server.Configure("maxSessionTimeout", "60000");
         await _server.Start(cancel);
         await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await using var held = await client.Lock("/lock").AcquireAsync(cancellationToken: cancel);

@@ -34,7 +34,7 @@ public sealed class CorruptFolderTests
         Assert.Equal(3, code);
         Assert.Contains("/after", report, StringComparison.Ordinal);
         var backup = await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"]);
-        Assert.Equal(0, backup.Code);
+        Assert.Equal(3, backup.Code);
         Assert.Contains("have lost entries", backup.Output, StringComparison.Ordinal);
         var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
         Assert.Equal(0, restore.Code);
@@ -63,7 +63,7 @@ public sealed class CorruptFolderTests
         await trio.Logs("it does not vote", [newest], cancel);
         await newest.Kill();
 
-        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", newest.Config, "--to", folder["backup"])).Code);
+        Assert.Equal(3, (await QuorateProcess.Run(cancel, "snapshot", newest.Config, "--to", folder["backup"])).Code);
         foreach (var member in trio.Members)
         {
             Directory.Move(member.Data, member.Data + "-old");
@@ -97,7 +97,8 @@ public sealed class CorruptFolderTests
         Assert.Contains("journal segment 2 is missing", server.Output, StringComparison.Ordinal);
         Assert.Equal(3, (await QuorateProcess.Run(cancel, "inspect", server.Data)).Code);
 
-        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"])).Code);
+        Assert.Equal(3, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"])).Code);
+        Assert.Equal(3, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", "-")).Code);
         Assert.Equal(1, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"], "--force")).Code);
         string[] restore = ["restore", folder["backup"], "--to", folder["new"], "--no-wait"];
         Assert.Contains("add --unconfirmed", (await QuorateProcess.Run(cancel, restore)).Errors, StringComparison.Ordinal);
@@ -156,7 +157,7 @@ public sealed class CorruptFolderTests
             async () => Regex.IsMatch(
                 (await QuorateProcess.Run(cancel, "status", "--dir", corrupt.Data)).Output, $"files-set-aside: .*{Regex.Escape(copy)}"),
             "status names the copy", cancel);
-        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
+        Assert.Equal(3, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
         var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
         Assert.Equal(0, restore.Code);
         var tree = await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree");
