@@ -7,14 +7,14 @@ namespace Quorate.Hosts.Tcp;
 /// Reads a file through a sliding buffer (the window) instead of loading it whole. The window grows only to fit the largest read.
 /// </summary>
 /// <param name="path">The file. The first read opens it.</param>
-/// <param name="isGzip">
-/// Whether the file is gzip-compressed. If so, reading at an offset before the window restarts decompression from the beginning.
+/// <param name="compression">
+/// The file's compression. If it has one, reading at an offset before the window restarts decompression from the beginning.
 /// </param>
 /// <param name="windowBytes">The initial size of the window.</param>
-internal sealed class StreamedFile(string path, bool isGzip = false, int windowBytes = 128 << 10) : FileBytes
+internal sealed class StreamedFile(string path, SnapshotCompression compression = default, int windowBytes = 128 << 10) : FileBytes
 {
     private FileStream? _file;
-    private GZipStream? _gzip;
+    private Stream? _decompressor;
     private byte[] _window = new byte[windowBytes];
     private long _start;   // the file offset of the window's first byte
     private int _filled;
@@ -35,7 +35,7 @@ internal sealed class StreamedFile(string path, bool isGzip = false, int windowB
     /// <inheritdoc/>
     public override void Dispose()
     {
-        _gzip?.Dispose();
+        _decompressor?.Dispose();
         _file?.Dispose();
     }
 
@@ -46,7 +46,7 @@ internal sealed class StreamedFile(string path, bool isGzip = false, int windowB
             _file ??= Open();
             if (length > _window.Length)
                 Array.Resize(ref _window, length);
-            if (isGzip)
+            if (compression != SnapshotCompression.None)
                 Decompress(_file, offset);
             else
             {
@@ -56,7 +56,7 @@ internal sealed class StreamedFile(string path, bool isGzip = false, int windowB
         }
         catch (InvalidDataException)
         {
-            // Treat corrupt gzip data as the end of the file. The caller then sees an incomplete snapshot, and tries an older one.
+            // Treat corrupt compressed data as the end of the file. The caller then sees an incomplete snapshot, and tries an older one.
             _isAtEnd = true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or OutOfMemoryException)
@@ -73,17 +73,19 @@ internal sealed class StreamedFile(string path, bool isGzip = false, int windowB
 
     private void Decompress(FileStream file, long offset)
     {
-        if (_gzip is null || offset < _start)
+        if (_decompressor is null || offset < _start)
         {
-            _gzip?.Dispose();
+            _decompressor?.Dispose();
             file.Position = 0;
-            _gzip = new(file, CompressionMode.Decompress, leaveOpen: true);
-            Fill(_gzip, start: 0, kept: 0);
+            _decompressor = compression == SnapshotCompression.Gzip
+                ? new GZipStream(file, CompressionMode.Decompress, leaveOpen: true)
+                : new SnappyJavaStream(file);
+            Fill(_decompressor, start: 0, kept: 0);
         }
         while (End < offset && !_isAtEnd)
-            Fill(_gzip, End, kept: 0);
+            Fill(_decompressor, End, kept: 0);
         if (!_isAtEnd)
-            Fill(_gzip, offset, kept: (int)(End - offset));
+            Fill(_decompressor, offset, kept: (int)(End - offset));
     }
 
     /// <summary>Moves the last bytes of the window to its beginning, and fills the rest from a stream.</summary>

@@ -135,7 +135,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     /// <exception cref="StartRefusedException">A file cannot be read.</exception>
     public FolderImport Read(ImportOptions options)
     {
-        var import = new FolderImport(Names(_snapshots), Names(_logs), options);
+        var import = new FolderImport(Names(_snapshots), Names(_logs), options with { Charsets = JavaCharsets.All });
         foreach (var name in EpochNames)
         {
             var path = Path.Combine(_snapshots, name);
@@ -189,6 +189,6 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     private StreamedFile Open(ZooKeeperFile file)
     {
         var folder = file.IsLog ? _logs : _snapshots;
-        return new(Path.Combine(folder, file.Name), isGzip: file.Compression == SnapshotCompression.Gzip);
+        return new(Path.Combine(folder, file.Name), file.Compression);
     }
 }

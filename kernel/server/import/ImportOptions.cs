@@ -11,6 +11,9 @@ internal sealed record ImportOptions
 
     public bool IgnoreDigests { get; init; }
 
+    /// <summary>The charsets other than UTF-8 in which ZooKeeper's JVM may have hashed paths.</summary>
+    internal IEnumerable<Encoding> Charsets { get; init; } = [];
+
     /// <summary>The limits of the Quorate server that will run on the imported data.</summary>
     internal Limits Limits { get; init; } = new();
 

@@ -11,11 +11,16 @@ internal static class ZooKeeperDigest
     /// Returns a znode's contribution to the tree digest. Znodes below /zookeeper are excluded, because ZooKeeper changes some of them
     /// without a transaction.
     /// </summary>
-    public static uint Of(Tree tree, int slot)
+    /// <param name="tree">The tree.</param>
+    /// <param name="slot">The znode.</param>
+    /// <param name="charset">The charset in which ZooKeeper hashed the path; null for UTF-8.</param>
+    public static uint Of(Tree tree, int slot, Encoding? charset = null)
     {
         var path = slot == Tree.Root ? [] : tree.PathOf(slot);
         if (path.StartsWith("/zookeeper/"u8))
             return 0;
+        if (charset is not null && !Ascii.IsValid(path))
+            path = charset.GetBytes(Encoding.UTF8.GetString(path));
         var node = tree.ZnodeOf(slot);
         Span<byte> stat = stackalloc byte[StatLength];
         BinaryPrimitives.WriteInt64BigEndian(stat, node.Czxid.Value);

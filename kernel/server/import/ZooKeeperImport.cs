@@ -105,7 +105,7 @@ internal sealed class ZooKeeperImport
             SkipCorruptSnapshot(file, unreadable);
             return;
         }
-        _state = new(snapshot, file.Zxid, _options.IgnoreDigests);
+        _state = new(snapshot, file.Zxid, _options.IgnoreDigests, _options.Charsets);
         if (_state.Flaw is { } flaw)
             SkipCorruptSnapshot(file, flaw);
         else
@@ -184,7 +184,7 @@ internal sealed class ZooKeeperImport
                 + "accept an empty start with --trust-empty.");
         else
         {
-            _state = new(null, Zxid.Zero, _options.IgnoreDigests);
+            _state = new(null, Zxid.Zero, _options.IgnoreDigests, _options.Charsets);
             _queue = new(_folder.Logs);
         }
     }
@@ -198,7 +198,7 @@ internal sealed class ZooKeeperImport
         if (Error is not null)
             return;
         if (_queue.TryDequeue(out var next))
-            Want(next);
+            Wanted = next;
         else if (_state is null)
             Error = _firstError;
         else if (_folder.Logs.Count == 0 && _firstError is null && _state.NewestKnownZxid > _snapshotZxid)
@@ -209,22 +209,12 @@ internal sealed class ZooKeeperImport
 
     private ImportError FuzzySnapshotWithoutLogs(Zxid newest)
     {
-        var suffix = Snapshot.EndsWith(".gz", StringComparison.Ordinal) ? ".gz" : "";
+        var suffix = Snapshot.IndexOf('.', "snapshot.".Length) is >= 0 and var dot ? Snapshot[dot..] : "";
         var renamed = string.Create(CultureInfo.InvariantCulture, $"snapshot.{newest.Value:x}{suffix}");
         return new(
             Snapshot, null, $"The snapshot was taken during writes, and no log completes the transactions after {_snapshotZxid}",
             "Copy the log.* files from the same server next to it, or specify their directory with --dataLogDir. A snapshot from the "
                 + "AdminServer needs them too. If they are lost, and you accept that these transactions are missing or partly applied, "
                 + $"rename the file to {renamed} and add --trust-snapshot --ignore-digests.");
-    }
-
-    private void Want(ZooKeeperFile next)
-    {
-        if (next.Compression == SnapshotCompression.Snappy)
-            Error = new(
-                next.Name, null, "Snappy-compressed snapshots are not supported",
-                "Set snapshot.compression.method to gz, restart ZooKeeper so that it writes a new snapshot, stop it, and import again.");
-        else
-            Wanted = next;
     }
 }

@@ -12,6 +12,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     private const int NamedZnodesMax = 20;
 
     private readonly string _snapshotName;
+    private readonly PathCharset _charset;
     private readonly DigestCheck _check;
     private readonly ulong _firstDigest;
     private ZooKeeperReplay _replay;
@@ -24,14 +25,16 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     /// <param name="snapshot">The snapshot, or null.</param>
     /// <param name="zxid">The number in the snapshot's name: the last transaction that it certainly contains.</param>
     /// <param name="ignoreDigests">Whether to ignore ZooKeeper's digests.</param>
-    public ZooKeeperState(ZooKeeperSnapshot? snapshot, Zxid zxid, bool ignoreDigests)
+    /// <param name="charsets">The charsets other than UTF-8 in which ZooKeeper may have hashed paths.</param>
+    public ZooKeeperState(ZooKeeperSnapshot? snapshot, Zxid zxid, bool ignoreDigests, IEnumerable<Encoding>? charsets = null)
     {
         _snapshotName = snapshot?.File ?? "";
         _requiredZxid = zxid;
-        _check = new(ignoreDigests);
+        _charset = new(Tree, charsets ?? []);
         LastZxid = zxid;
-        _replay = new(Machine, ZooKeeperDigest.Of);
+        _replay = new(Machine, (_, slot) => _charset.ContributionOf(slot));
         Flaw = snapshot?.ReadInto(this);
+        _check = new(Tree, zxid, _charset, ignoreDigests);
         Require(snapshot?.Digest?.Zxid ?? Zxid.Zero);
         Require(snapshot?.LastProcessed ?? Zxid.Zero);
         // Of the built-in znodes, only the root and /zookeeper count toward ZooKeeper's digest.
@@ -68,7 +71,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
     public string? LostAcls { get; private set; }
 
     /// <summary>ZooKeeper's digest of the tree.</summary>
-    public ulong Digest => _firstDigest + _replay.Digest;
+    public ulong Digest => _firstDigest + _replay.Digest + _charset.Correction;
 
     /// <summary>The number of applied transactions, including failed ones.</summary>
     public int Applied { get; private set; }
@@ -117,7 +120,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
             return UnknownTypeError(record);
         LastZxid = zxid;
         Applied++;
-        return _check.CompareAfter(record, digest, Digest);
+        _check.CompareAfter(record, digest, Digest);
+        return null;
     }
 
     /// <summary>Ends the replay: checks that nothing is missing, and prepares the tree as a server does before it serves clients.</summary>

@@ -61,14 +61,6 @@ public class ZooKeeperFolderTests
     }
 
     [Fact]
-    public void A_Snappy_snapshot_is_rejected_with_advice_to_change_the_compression_method()
-    {
-        var import = new ZooKeeperImport(new(["snapshot.5.snappy"], ["log.1"]), new());
-        Assert.Null(import.Wanted);
-        Vectors.Says("snapshot.compression.method", import.Error);
-    }
-
-    [Fact]
     public void Import_rejects_a_directory_without_snapshots_or_logs()
     {
         var import = new ZooKeeperImport(new(["myid"], []), new());

@@ -105,7 +105,7 @@ public sealed class RealServerTests : IDisposable
         var import = new ZooKeeperImport(new(names, names), new());
         while (import.Wanted is { } file)
         {
-            using var bytes = new StreamedFile(Path.Combine(Version2, file.Name), file.Compression == SnapshotCompression.Gzip);
+            using var bytes = new StreamedFile(Path.Combine(Version2, file.Name), file.Compression);
             import.Give(bytes);
         }
         Assert.Null(import.Error?.ToString());

@@ -1,6 +1,8 @@
+using System.Buffers.Binary;
 using System.IO.Compression;
 using CsCheck;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 using Quorate.Kernel.Importing;
 using Quorate.Tests.Import;
 
@@ -17,14 +19,14 @@ public sealed class StreamedFileTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Reads_in_any_order_return_the_bytes_of_the_file(bool isGzip)
+    [Theory, InlineData(""), InlineData(".gz"), InlineData(".snappy")]
+    public void Reads_in_any_order_return_the_bytes_of_the_file(string suffix)
     {
         byte[] content = [.. Enumerable.Range(0, 240).Select(static i => (byte)i)];
-        var path = Write("file", content, isGzip);
+        var path = Write("file", Compress(content, suffix, blockBytes: 50));
         Gen.Int[0, 260].Select(Gen.Int[0, 40]).Array[1, 20].Sample(reads =>
         {
-            using var file = new StreamedFile(path, isGzip, windowBytes: 16);
+            using var file = new StreamedFile(path, CompressionOf(suffix), windowBytes: 16);
             foreach (var (offset, length) in reads)
                 Assert.Equal(content.Skip(offset).Take(length), file.Read(offset, length).ToArray());
         });
@@ -51,14 +53,14 @@ public sealed class StreamedFileTests : IDisposable
         Assert.Equal(isCorrupt ? null : Records, import.Summary?.Transactions);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void A_large_ZooKeeper_snapshot_is_validated_with_little_memory_and_can_then_be_loaded(bool isGzip)
+    [Theory, InlineData(""), InlineData(".gz"), InlineData(".snappy")]
+    public void A_large_ZooKeeper_snapshot_is_validated_with_little_memory_and_can_then_be_loaded(string suffix)
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
         for (var i = 0; i < Records; i++)
             snapshot.Node($"/n{i}", new('d', RecordBytes));
-        using var file = new StreamedFile(Write("snapshot.0", snapshot.Bytes(), isGzip), isGzip);
+        using var file = new StreamedFile(Write("snapshot.0", Compress(snapshot.Bytes(), suffix)), CompressionOf(suffix));
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.True(ZooKeeperSnapshot.TryRead("snapshot.0", file, out var read, out _));
@@ -66,20 +68,61 @@ public sealed class StreamedFileTests : IDisposable
         Assert.Equal(4 + Records, new ZooKeeperState(read, default, ignoreDigests: false).Machine.Tree.Count);
     }
 
-    [Fact]
-    public void Import_skips_a_corrupt_gzip_snapshot_and_uses_an_older_one()
+    [Theory, InlineData(".gz"), InlineData(".snappy")]
+    public void Import_reads_a_compressed_snapshot_and_uses_an_older_one_if_it_is_corrupt(string suffix)
     {
         Write("snapshot.0", Vectors.Bytes("snapshot.0"));
         Write("log.1", Vectors.Bytes("log.1"));
-        Write("snapshot.16.gz", Vectors.Bytes("snapshot.16"), isGzip: false);
-        Assert.Equal("snapshot.0", ZooKeeperFiles.Of(_folder.Path).Read(new()).Summary!.Snapshot);
+        var intact = Compress(Vectors.Bytes("snapshot.16"), suffix);
+        var expected = Import(intact);
+        Assert.Equal($"snapshot.16{suffix}", expected.Snapshot);
+        Assert.Equal("snapshot.0", Import(Vectors.Bytes("snapshot.16")).Snapshot);
+        Assert.Equal("snapshot.0", Import(intact[..(intact.Length / 2)]).Snapshot);
+        for (var at = 0; at < intact.Length; at += at < 32 ? 1 : 7)
+        {
+            byte[] corrupt = [.. intact];
+            corrupt[at] ^= 0xc1;
+            Assert.Equal(expected.Znodes, Import(corrupt).Znodes);
+        }
+
+        ImportSummary Import(byte[] snapshot)
+        {
+            Write($"snapshot.16{suffix}", snapshot);
+            return ZooKeeperFiles.Of(_folder.Path).Read(new()).Summary!;
+        }
     }
 
-    private string Write(string name, byte[] content, bool isGzip = false)
+    private static SnapshotCompression CompressionOf(string suffix)
     {
-        using var file = File.Create(Path.Combine(_folder["version-2"], name));
-        using Stream stream = isGzip ? new GZipStream(file, CompressionLevel.Fastest) : file;
-        stream.Write(content);
-        return file.Name;
+        Assert.True(ZooKeeperFolder.TryParse($"snapshot.0{suffix}", out var file));
+        return file.Compression;
+    }
+
+    private static byte[] Compress(byte[] content, string suffix, int blockBytes = 32 << 10)
+    {
+        if (suffix == "")
+            return content;
+        using var file = new MemoryStream();
+        if (suffix == ".gz")
+        {
+            using (var gzip = new GZipStream(file, CompressionLevel.Fastest))
+                gzip.Write(content);
+            return file.ToArray();
+        }
+        file.Write([0x82, .. "SNAPPY"u8, 0, 0, 0, 0, 1, 0, 0, 0, 1]);
+        var length = new byte[sizeof(int)];
+        foreach (var block in content.Chunk(blockBytes).Select(static it => Snappier.Snappy.CompressToArray(it)))
+        {
+            BinaryPrimitives.WriteInt32BigEndian(length, block.Length);
+            file.Write([.. length, .. block]);
+        }
+        return file.ToArray();
+    }
+
+    private string Write(string name, byte[] content)
+    {
+        var path = Path.Combine(_folder["version-2"], name);
+        File.WriteAllBytes(path, content);
+        return path;
     }
 }
