@@ -36,7 +36,7 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
             var listener = new RebindableListener(at => Bind(at, hasCommands: address == options.Http!.Admin), log);
             server.HttpListeners.Add(listener);
             if (options.BeforeServing is null)
-                listener.Bind(address, isMember: options.Peers is not null);
+                BindAtStartup(listener, address);
             listener.Run();
         }
         return Task.CompletedTask;
@@ -74,6 +74,20 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private void BindAtStartup(RebindableListener listener, ListenAddress address)
+    {
+        try
+        {
+            listener.Bind(address, isMember: options.Peers is not null);
+        }
+        catch (StartRefusedException e) when (RebindableListener.IsTaken(e))
+        {
+            // The port may be ZooKeeper's. An empty server must remember that, although it never gets as far as its client port.
+            server.OpenFolder();
+            throw;
+        }
+    }
 
     /// <summary>Binds the web console on both 127.0.0.1 and ::1, because localhost can resolve to either.</summary>
     private void BindDefaultConsole()

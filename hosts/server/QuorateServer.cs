@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Hosts.Embedded;
@@ -33,6 +34,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private PeerLinks? _links;
     private BackupRequests? _backups;
     private ControlSocket? _control;
+    private Task _retiring = Task.CompletedTask;
 
     /// <summary>Gets the client endpoints, plaintext first and then TLS. Available after startup.</summary>
     public IReadOnlyList<IPEndPoint> Endpoints => _listeners?.Clients ?? [];
@@ -95,7 +97,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             HostLog.Message(log, note.Level, note.Text);
 
         FileDescriptors.RaiseLimit();
-        FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
         var peersUseTls = options.Peers is { Tls: not null } or { Secret: not null } or { SecretFile: not null };
         if (options.ScreensCertificates && (options.Tls is not null || peersUseTls))
             ChainScreen.Install();
@@ -104,13 +105,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var tls = options.Tls is null ? null : new TlsAcceptor(
             options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost), MemberHosts = hosts },
             settings.HandshakeTimeout, _clientLog);
-        if (settings.MayFoundEnsemble)
-            EmptyStart.RefuseDataNearby(
-                options.DataDir, options.DataLogDir ?? options.DataDir, isMember: options.Peers is not null, options.ImageDataDir);
-        _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
-        foreach (var note in _folder.Notes)
-            HostLog.Message(log, note.Level, note.Text);
-        SessionTimeoutFile.Update(_folder.Path, settings.MaxSessionTimeout);
+        OpenFolder();
         // This wait can be long. Lock the data directory first, so that quorate commands can see that a server is starting.
         await WaitForOwnMachine(cancellationToken);
         var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;
@@ -178,6 +173,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             host.Autopilot = new(settings.MembersFile, _links, _mailbox, log);
             _ = host.Autopilot.Run(_kernel.Ended);
         }
+        host.Retirement = new(new(_folder.Path, _folder.LogPath), log);
+        _retiring = host.Retirement.Run(server, Queries, _kernel.Ended);
         host.Start(_kernel.Ended);
         var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files, AccessAlarm);
         Operators = new(Queries, _mailbox, _folder, collector);
@@ -187,6 +184,23 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _listeners.AcceptClients();
         Files.Start();
         _ = Watch(_kernel.Ended);
+    }
+
+    /// <summary>Locks the directories, and checks that the server would not start empty by mistake.</summary>
+    /// <exception cref="StartRefusedException">The server must not start. The message says why and what to do.</exception>
+    [MemberNotNull(nameof(_folder))]
+    internal void OpenFolder()
+    {
+        var dataLogDir = options.DataLogDir ?? options.DataDir;
+        EmptyStart.RefuseUnmounted(options.DataDir, dataLogDir);
+        FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
+        if (options.Settings.MayFoundEnsemble)
+            EmptyStart.RefuseDataNearby(options.DataDir, dataLogDir, isMember: options.Peers is not null, options.ImageDataDir);
+        _folder = new(options.DataDir, dataLogDir, options.ConfigFile, options.Peers is not null);
+        foreach (var note in _folder.Notes)
+            HostLog.Message(log, note.Level, note.Text);
+        SessionTimeoutFile.Update(_folder.Path, options.Settings.MaxSessionTimeout);
+        ZooKeeperPort.Refuse(options, _folder);
     }
 
     /// <summary>
@@ -218,6 +232,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         try
         {
             await _kernel.Ended.WaitAsync(options.StopTimeout, cancellationToken);
+            await _retiring.WaitAsync(options.StopTimeout, cancellationToken);
             _listeners!.Dispose();
             if (_links is not null)
                 await _links.Disconnect(FramesTimeout);

@@ -35,6 +35,9 @@ internal static class DryRun
         var options = Options(config, inJvm, problems);
         var import = Follower.Read(source, how with { Limits = options.Limits, LeftToTail = 0 });
         problems.AddRange(import.ExceededLimits);
+        // If the settings are invalid, the options name no directory.
+        if (options.ConfigFile is not null && TakeoverSpace.FindShortage(options, import.SnapshotBytes) is { } shortage)
+            problems.Add(shortage);
         if (import.LostAcls is { } lost)
             problems.Add(lost);
         problems.AddRange(import.Summary!.UnusableIdentities

@@ -47,6 +47,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         if (!takeover.IsCaughtUp)
             throw new StartRefusedException(takeover.IsTakenOver ? $"The member on {options.DataDir} has already taken over."
                 : $"No follower on {options.DataDir} is ready. Run quorate import --follow, and wait until it prints \"Following\".");
+        TakeoverSpace.Require(options, snapshotBytes: 0);
         FileSync.WriteText(takeover.Command, "");
         Console.WriteLine("This member will take over as soon as its ZooKeeper process exits. Run this command on the other members too, "
             + $"then disable and stop ZooKeeper on all of them. To cancel before then, delete {takeover.Command}.");
@@ -71,6 +72,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         using var folder = new DataFolder(dataDir, dataLogDir, isImport: true);
         _takeover.BeginImport();
         var import = Read(_source, how with { Limits = _options.Limits, LeftToTail = Raft.UncommittedImports });
+        TakeoverSpace.Require(_options, import.SnapshotBytes);
         NewFolder.Write(
             folder, first => _tail = import.BeginFollowing(SecureRandom.Next(), _options.Settings, first), import.Completed);
         if (!import.IsDurable)
@@ -141,6 +143,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
 
     private async Task CatchUp(RecoveredServer server, bool hasEnded, CancellationToken cancel)
     {
+        var hasAppended = false;
         do
         {
             _tail.Begin(new(_source.SnapshotNames(), _source.LogNames()), hasEnded);
@@ -154,8 +157,13 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
                 continue;
             server.Request(OperatorRequest.Import, _tail.Found);
             await Until(server, kernel => kernel.LogEnd == Chain.PositionOf(_tail.Last).Index, cancel);
+            hasAppended = true;
         }
         while (!_tail.IsAtEnd);
+        // A failed write ends the kernel, which only a query notices. Without this one, a quiet ZooKeeper would hide the failure until it
+        // has stopped.
+        if (hasAppended && !hasEnded)
+            await Until(server, static kernel => kernel.Flushed.Index == kernel.LogEnd, cancel);
     }
 
     private static async Task Until(RecoveredServer server, Func<Server, bool> holds, CancellationToken cancel)

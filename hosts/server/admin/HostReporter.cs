@@ -33,6 +33,9 @@ internal sealed class HostReporter(
     /// <summary>Reads the desired member list for the autopilot; null if the autopilot is disabled.</summary>
     public AutopilotInputs? Autopilot { get; set; }
 
+    /// <summary>Retires the files of the ZooKeeper that this server has replaced.</summary>
+    public ZooKeeperRetirement? Retirement { get; set; }
+
     public Problem? DroppedAuditLines => options.AuditsRequests && audit.Dropped > 0 ? HostRules.AuditDropped(audit.Dropped) : null;
 
     private bool HasRemoteMembers => links?.HasRemote == true;
@@ -215,6 +218,7 @@ internal sealed class HostReporter(
             HostRules.CheckQueueDelay(admission.Report.QueueDelay),
             audit.IsStalled ? HostRules.AuditStalled() : null,
             DiskRules.CheckSetAside(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath)),
+            Retirement?.Problem,
             .. files.Warnings().Select(HostRules.Describe),
         ];
         var forClients = HasRemoteMembers ? listeners.Clients : [];

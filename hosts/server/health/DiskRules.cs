@@ -9,7 +9,7 @@ internal static class DiskRules
     [
         ProblemKinds.DiskSpaceLow, ProblemKinds.DirectoryUnusable, ProblemKinds.DirectoryLost, ProblemKinds.WriteFailed,
         ProblemKinds.FileSizeLimit, ProblemKinds.FileCorrupt, ProblemKinds.FileMissing, ProblemKinds.JournalMismatch,
-        ProblemKinds.MyidChanged, ProblemKinds.FilesSetAside,
+        ProblemKinds.MyidChanged, ProblemKinds.FilesSetAside, ProblemKinds.ZooKeeperNotRetired,
     ];
 
     /// <summary>Returns the problems that a member can detect locally, and that threaten its data.</summary>
@@ -72,6 +72,10 @@ internal static class DiskRules
             $"A repair set aside corrupt files in {string.Join(" and ", folders)}. They block the next repair.",
             "Delete them only once the cluster is serving your data.");
     }
+
+    public static Problem ZooKeeperNotRetired(string error) => ProblemKinds.ZooKeeperNotRetired.With(
+        $"ZooKeeper could start again and serve outdated data, because its version-2 cannot be renamed: {error.TrimEnd('.')}.",
+        "Disable ZooKeeper. Then fix the cause, or move version-2 out of dataDir and dataLogDir.");
 
     public static Problem CannotWrite(int member, string subject) => ProblemKinds.DiskFails.At(
         member, $"{subject} cannot write to its disk: a test write failed or is hanging.", "Check the device and the system log.");

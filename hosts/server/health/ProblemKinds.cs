@@ -62,6 +62,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind JournalMismatch = new("journal-mismatch", Severity.Error);
     public static readonly ProblemKind MyidChanged = new("myid-changed", Severity.Error);
     public static readonly ProblemKind FilesSetAside = new("files-set-aside", Severity.Error);
+    public static readonly ProblemKind ZooKeeperNotRetired = new("zookeeper-not-retired", Severity.Error);
 
     // Problems with ports, client connections and the audit log
     public static readonly ProblemKind PortUnavailable = new("port-unavailable", Severity.Error);

@@ -3,6 +3,25 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The checks that keep a server from starting with an empty tree while its data is elsewhere.</summary>
 internal static class EmptyStart
 {
+    /// <summary>Whether the directories hold no tree. A superblock is no tree: a member writes one before it joins a cluster.</summary>
+    public static bool IsEmpty(string dataDir, string dataLogDir) => !Entries(dataDir).Concat(Entries(dataLogDir))
+        .Any(static path => DiskFiles.FileOf(Path.GetFileName(path)) is { Kind: DiskFileKind.Snapshot or DiskFileKind.Journal });
+
+    /// <summary>
+    /// Fails startup if the server would start empty where a volume should be mounted. Call it before the directories are created.
+    /// </summary>
+    public static void RefuseUnmounted(string dataDir, string dataLogDir)
+    {
+        if (!IsEmpty(dataDir, dataLogDir))
+            return;
+        foreach (var (key, folder) in new[] { ("dataDir", dataDir), ("dataLogDir", dataLogDir) })
+        {
+            if (Fstab.FindUnmounted(folder) is { } point)
+                throw new StartRefusedException($"{key}={folder} has no data, and belongs on {point}, which is in /etc/fstab but is not "
+                    + $"mounted. Run as root: mount {ShellText.Quoted(point)}. If that volume is gone, remove it from /etc/fstab.");
+        }
+    }
+
     /// <summary>
     /// Fails startup if dataDir has no superblock but its parent or a subdirectory has one. A restore, copy or mount has probably put the
     /// data at the wrong level, and the server would otherwise start with an empty tree.
@@ -90,6 +109,7 @@ internal static class EmptyStart
     {
         var elsewhere = isMember
             ? "Import on only one cluster member. On the others, rename version-2; they will receive the data from that member. "
+                + "Leave an empty file of that name, so that ZooKeeper cannot start empty. "
             : "";
         return new($"{folder} contains Apache ZooKeeper data (version-2), which Quorate cannot use directly. To deliberately start "
             + $"with an empty tree, rename version-2, or choose a dataDir elsewhere. {elsewhere}To keep the data, stop ZooKeeper, "

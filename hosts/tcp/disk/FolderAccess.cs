@@ -274,7 +274,9 @@ internal static partial class FolderAccess
 
     /// <summary>Returns the names of the visible entries that belong neither to this server nor to ZooKeeper.</summary>
     private static IEnumerable<string> ForeignNames(string folder) =>
-        CanList(folder) ? FolderEntries.OtherNames(folder).Where(static name => name is not ("version-2" or "zoo.cfg" or ['.', ..])) : [];
+        from name in CanList(folder) ? FolderEntries.OtherNames(folder) : []
+        where name is not ("zoo.cfg" or ['.', ..]) && !name.StartsWith(FolderEntries.ZooKeeperName, StringComparison.Ordinal)
+        select name;
 
     /// <summary>
     /// Gives a new file or directory its parent's owner if root created it, and its parent's group if the parent is a group-owned volume.

@@ -9,6 +9,7 @@ internal static class FolderEntries
     public const string LockName = "quorate.lock";
     public const string HolderName = "quorate.pid";
     public const string ZooKeeperName = "version-2";
+    public const string ZooKeeperPortName = "quorate.zookeeper-port";
 
     /// <summary>
     /// Throws if one of the server's files in the given directory is a link, a pipe or a device, or has an out-of-range file number in its
@@ -45,6 +46,7 @@ internal static class FolderEntries
     private static bool IsOwn(string name) =>
         DiskFiles.FileOf(name) is not null
         || name is LockName or HolderName or "set-aside" or "quorate.following" or "quorate.taken-over" or CloneName
+        || name is ZooKeeperPortName
         || name.StartsWith("quorate.journal-", StringComparison.Ordinal);
 
     /// <summary>

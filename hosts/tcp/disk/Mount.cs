@@ -9,11 +9,19 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
 {
     private const int PathBytesMax = 4096;
 
+    /// <summary>The device number of its file system.</summary>
+    public string Device { get; init; } = "";
+
+    /// <summary>The directory of its file system that appears at <see cref="Point"/>.</summary>
+    public string Root { get; init; } = "/";
+
     public bool IsInMemory => Type is "tmpfs" or "ramfs";
 
     /// <summary>Returns the mount that contains a path, which need not exist yet; null if the OS does not report it.</summary>
-    public static Mount? Of(string path) =>
-        Find(Resolve(path), DiskErrors.ReadOr([], static () => File.ReadAllLines("/proc/self/mountinfo")));
+    public static Mount? Of(string path) => Find(Resolve(path), ReadAll());
+
+    /// <summary>Returns this process's mounts in the format of proc_pid_mountinfo(5); empty if the OS does not report them.</summary>
+    public static string[] ReadAll() => DiskErrors.ReadOr([], static () => File.ReadAllLines("/proc/self/mountinfo"));
 
     /// <summary>Returns the mount that contains a resolved path, given lines in the format of proc_pid_mountinfo(5).</summary>
     public static Mount? Find(string path, IEnumerable<string> lines) =>
@@ -36,7 +44,17 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
         return Encoding.UTF8.GetString(resolved.AsSpan().TrimEnd((byte)0));
     }
 
-    private static Mount Parse(string line)
+    /// <summary>Whether this mount only shows again what <paramref name="outer"/> has at the same path, as a sandbox's mounts do.</summary>
+    public bool Repeats(Mount outer) =>
+        Device == outer.Device && Point != outer.Point && IsWithin(Point, outer.Point)
+        && Root == $"{outer.Root.TrimEnd('/')}{Point[outer.Point.TrimEnd('/').Length..]}";
+
+    /// <summary>Replaces the octal escapes with which the mount tables write spaces and the like.</summary>
+    public static string Unescape(string field) =>
+        OctalEscape().Replace(field, static escape => $"{(char)Convert.ToInt32(escape.Groups[1].Value, 8)}");
+
+    /// <summary>Parses a line in the format of proc_pid_mountinfo(5).</summary>
+    public static Mount Parse(string line)
     {
         var fields = line.Split(' ');
         var root = fields[3];
@@ -44,10 +62,14 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
         var options = fields[5];
         var ofFileSystem = fields[(Array.IndexOf(fields, "-") + 1)..];   // file system type, mount source, superblock options
         return new(
-            OctalEscape().Replace(point, static escape => $"{(char)Convert.ToInt32(escape.Groups[1].Value, 8)}"),
+            Unescape(point),
             Type: ofFileSystem[0],
             IsReadOnlyView: IsReadOnly(options) && !IsReadOnly(ofFileSystem[2]),
-            IsMask: root.Contains("/inaccessible/", StringComparison.Ordinal));
+            IsMask: root.Contains("/inaccessible/", StringComparison.Ordinal))
+        {
+            Device = fields[2],
+            Root = Unescape(root),
+        };
 
         static bool IsReadOnly(string options) => options.Split(',').Contains("ro");
     }

@@ -15,9 +15,10 @@ internal static class RunningZooKeeper
 
     /// <summary>Returns the ids of the processes that use one of the folders.</summary>
     /// <param name="folders">The full paths of <c>version-2</c> folders.</param>
-    public static List<string> On(params string[] folders) => !OperatingSystem.IsLinux() || !Directory.Exists(Processes) ? [] :
-        [.. Directory.EnumerateDirectories(Processes).Select(static process => Path.GetFileName(process))
-            .Where(id => id.All(char.IsAsciiDigit) && Uses(Path.Combine(Processes, id), folders))];
+    public static List<string> On(params string[] folders) => [.. Ids().Where(id => Uses(Path.Combine(Processes, id), folders))];
+
+    /// <summary>Whether the zoo.cfg of a running ZooKeeper server has the given client port.</summary>
+    public static bool HasClientPort(int port) => Ids().Any(id => Try(() => HasClientPort(Path.Combine(Processes, id), $"{port}")));
 
     /// <summary>Returns the system properties (-D options) of the JVM with the given process id.</summary>
     public static IEnumerable<(string Key, string Value)> Properties(string id) =>
@@ -28,6 +29,21 @@ internal static class RunningZooKeeper
         where option.StartsWith("-D", StringComparison.Ordinal)
         let pair = option[2..].Split('=', 2)
         select (pair[0], pair is [_, var value] ? value : "");
+
+    private static IEnumerable<string> Ids() => !OperatingSystem.IsLinux() || !Directory.Exists(Processes) ? [] :
+        Directory.EnumerateDirectories(Processes).Select(static it => Path.GetFileName(it)).Where(static id => id.All(char.IsAsciiDigit));
+
+    private static bool HasClientPort(string process, string port)
+    {
+        var words = Words(Path.Combine(process, "cmdline"));
+        if (words.SkipWhile(static word => !word.StartsWith(MainClass, StringComparison.Ordinal)).ToArray() is not [_, var config, ..])
+            return false;
+        return ZooKeeperFiles.Pairs(Plain(Path.Combine(process, "cwd", config))).Exists(pair => pair.Key switch
+        {
+            "clientPort" or "secureClientPort" => pair.Value == port,
+            _ => pair.Key.StartsWith("server.", StringComparison.Ordinal) && pair.Value.Split(';', ':')[^1] == port,
+        });
+    }
 
     private static IEnumerable<string> Options(string text) =>
         text.Split().Select(static option => option.Replace("\"", null, StringComparison.Ordinal));

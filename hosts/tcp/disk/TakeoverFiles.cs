@@ -6,6 +6,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
 {
     private const string CaughtUp = "caught up";
+    private const string RetirementNotice = "Quorate has replaced ZooKeeper here. This file keeps ZooKeeper from starting.\n";
 
     /// <summary>While this file exists, the folder is only a copy of ZooKeeper's, and may be incomplete.</summary>
     private readonly string _following = Path.Combine(dataDir, "quorate.following");
@@ -26,6 +27,19 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// Whether <c>quorate import --follow</c> is running, and has reached the end of ZooKeeper's logs since its last import.
     /// </summary>
     public bool IsCaughtUp => FolderHolder.Of(dataDir) is not null && IsFollowing && ConfigFiles.ReadText(_following) == CaughtUp;
+
+    /// <summary>
+    /// The last transaction imported from the ZooKeeper that used these directories; null if the data came from elsewhere, such as the
+    /// source of <c>import --to</c>.
+    /// </summary>
+    public Zxid? Imported =>
+        File.Exists(_taken) && long.TryParse(ConfigFiles.ReadText(_taken), CultureInfo.InvariantCulture, out var zxid) ? new(zxid) : null;
+
+    /// <summary>Whether <see cref="RetireZooKeeper"/> has nothing left to do.</summary>
+    public bool IsZooKeeperRetired => ZooKeeperPaths.All(File.Exists);
+
+    private IEnumerable<string> ZooKeeperPaths =>
+        new[] { dataDir, dataLogDir }.Select(static folder => Path.Combine(folder, FolderEntries.ZooKeeperName));
 
     /// <summary>
     /// Prepares the locked data directory for an import, by deleting the files left by an earlier <c>quorate import --follow</c>.
@@ -67,16 +81,34 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     {
         if (IsFollowing)
             throw new StartRefusedException($"{dataDir} is only a copy of ZooKeeper's data. Continue with quorate import --follow.");
-        var hasDataOfBoth = File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir);
-        if (!hasDataOfBoth || !long.TryParse(ConfigFiles.ReadText(_taken), CultureInfo.InvariantCulture, out var taken))
+        if (Imported is not { } imported || !ZooKeeperFiles.AreIn(dataDir))
             return;
-        var last = new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last;
-        if (last.Value > taken)
+        var last = new ZooKeeperFiles(dataDir, ZooKeeperFiles.AreIn(dataLogDir) ? dataLogDir : dataDir).History(after: imported).Last;
+        if (last > imported)
             throw new StartRefusedException(
                 $"ZooKeeper ran on {dataDir} after the import and wrote up to zxid {last}. Quorate does not have these writes. "
                 + "To keep ZooKeeper's data, move everything but myid and version-2 out of every member's directories. "
                 + "To keep Quorate's data and lose these writes, move version-2 away.");
     }
+
+    /// <summary>
+    /// Renames each version-2 and leaves a regular file in its place, so that ZooKeeper can start neither on its old data nor empty.
+    /// </summary>
+    /// <exception cref="StartRefusedException">ZooKeeper has taken writes since the import.</exception>
+    /// <exception cref="IOException">A directory cannot be renamed, or a file cannot be created.</exception>
+    public void RetireZooKeeper()
+    {
+        RefuseOutdated();
+        foreach (var path in ZooKeeperPaths.Where(static path => !File.Exists(path)))
+        {
+            if (Path.Exists(path))
+                FileSync.RenameFolder(path, UnusedName($"{path}.imported"));
+            FileSync.WriteText(path, RetirementNotice);
+        }
+    }
+
+    private static string UnusedName(string path) =>
+        Enumerable.Range(2, int.MaxValue - 2).Select(number => $"{path}-{number}").Prepend(path).First(static it => !Path.Exists(it));
 
     /// <summary>
     /// Overwrites quorate.following in place. If the file were missing even briefly, an incomplete copy could pass for live data.

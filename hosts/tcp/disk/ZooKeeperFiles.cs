@@ -163,6 +163,9 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         SafePaths.RefusePlanted(inside);
         if (Directory.Exists(inside))
             return inside;
+        if (File.Exists(inside))
+            throw new StartRefusedException($"{inside} is a file: Quorate has already replaced ZooKeeper here, and a second import would "
+                + "lose the later writes. Use quorate serve. If a member has lost its files, the other members send it the data.");
         throw new StartRefusedException(Path.GetFileName(Path.TrimEndingDirectorySeparator(folder)) == Version2
             ? $"Specify the directory that contains {folder}."
             : $"{folder} has no {Version2} directory, so it is not a ZooKeeper dataDir or dataLogDir.");

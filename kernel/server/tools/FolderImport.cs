@@ -1,5 +1,6 @@
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Members;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
@@ -62,6 +63,9 @@ internal sealed class FolderImport
 
     /// <summary>The note about znodes that no client can use because their ACL is lost; null if there are none.</summary>
     internal string? LostAcls => _import.State?.LostAcls;
+
+    /// <summary>An upper estimate of the size of the imported state's snapshot, available with the summary.</summary>
+    internal long SnapshotBytes => StateBudget.BytesOf(State.Machine.Tree);
 
     /// <summary>Whether the new directory is complete and durable.</summary>
     public bool IsDurable => _image is { IsDurable: true };

@@ -64,7 +64,7 @@ public class RoundTripTests
         written.Add(Resume(second, old, "/c"));
         Assert.Null(await first.Mode(Cancel));
 
-        var files = Files(first);
+        var files = Files(first, "version-2");
         await second.Kill();
         await trio.Serves(first, Cancel);
         await trio.Serves(second, Cancel);
@@ -73,7 +73,8 @@ public class RoundTripTests
         written.Add(young.Create("/of-quorate", Ephemeral));
         (_, output, _) = await QuorateProcess.Run(Cancel, "status", second.Config);
         Assert.Contains("passwords 2 sessions", output, StringComparison.Ordinal);
-        Assert.Equal(files, Files(first));
+        await trio.Until(() => File.Exists(Path.Combine(first.Data, "version-2")), "ZooKeeper's files are retired", Cancel);
+        Assert.Equal(files, Files(first, "version-2.imported"));
         await trio.Until(async () => await third.Mode(Cancel) is null, "the last ZooKeeper has no majority", Cancel);
         first.Launch();
         Assert.NotEqual(0, await first.Ended(Cancel));
@@ -87,7 +88,7 @@ public class RoundTripTests
             server.Signal(Signals.Terminate);
             Assert.Equal(0, await server.Exit(Cancel));
             var folder = Path.Combine(member.Data, "version-2");
-            Directory.Delete(folder, recursive: true);
+            File.Delete(folder);
             var snapshot = Assert.Single(Directory.GetFiles(Path.Combine(export, "version-2")));
             File.Copy(snapshot, Path.Combine(Directory.CreateDirectory(folder).FullName, Path.GetFileName(snapshot)));
             member.Launch();
@@ -134,9 +135,9 @@ public class RoundTripTests
     private static Task Prints(Trio trio, CommandProcess command, string text) =>
         trio.Until(() => command.Output.Contains(text, StringComparison.Ordinal), $"a follower prints \"{text}\"", Cancel);
 
-    private static string[] Files(ServerProcess member) =>
+    private static string[] Files(ServerProcess member, string folder) =>
     [
-        .. Directory.GetFiles(Path.Combine(member.Data, "version-2")).Order(StringComparer.Ordinal)
-            .Select(static file => $"{file} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}"),
+        .. Directory.GetFiles(Path.Combine(member.Data, folder)).Order(StringComparer.Ordinal)
+            .Select(static file => $"{Path.GetFileName(file)} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}"),
     ];
 }

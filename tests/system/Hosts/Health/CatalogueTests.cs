@@ -77,6 +77,7 @@ public sealed class CatalogueTests
         ["journal-mismatch"] = static () => [DiskRules.JournalMismatch(Message)],
         ["myid-changed"] = static () => [DiskRules.MyidChanged(new(1), "/data/myid")],
         ["files-set-aside"] = static () => [DiskRules.CheckSetAside(["/data/corrupt"])],
+        ["zookeeper-not-retired"] = static () => [DiskRules.ZooKeeperNotRetired("Device or resource busy")],
         ["port-unavailable"] = static () => [HostRules.PortUnavailable(Message)],
         ["address-lost"] = static () =>
             [HostRules.Describe(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
