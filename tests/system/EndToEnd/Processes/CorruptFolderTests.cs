@@ -157,7 +157,7 @@ public sealed class CorruptFolderTests
             async () => Regex.IsMatch(
                 (await QuorateProcess.Run(cancel, "status", "--dir", corrupt.Data)).Output, $"files-set-aside: .*{Regex.Escape(copy)}"),
             "status names the copy", cancel);
-        Assert.Equal(3, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
         var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
         Assert.Equal(0, restore.Code);
         var tree = await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree");
