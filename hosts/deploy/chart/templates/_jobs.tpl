@@ -75,7 +75,8 @@ template:
         # Low requests let the job fit on a member's node. It needs a member's limits, because verifying a backup loads all data.
         resources:
           {{- /* An upgrade with --reuse-values does not get the defaults of values.yaml. */}}
-          requests: {{ $.Values.jobRequests | default (dict "cpu" "50m" "memory" "32Mi") | toJson }}
+          requests:
+            {{- $.Values.jobRequests | default (dict "cpu" "50m" "memory" "32Mi") | toYaml | nindent 12 }}
           limits: {{ $.Values.resources.limits | default dict | toJson }}
         volumeMounts:
           - { name: data, mountPath: /data }
