@@ -99,10 +99,10 @@ internal static class Serve
         builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = options.StopTimeout + TimeSpan.FromSeconds(5));
         builder.Services.AddQuorateServer(options);
-        builder.Services.AddSystemd();   // tells systemd when the server has started and when it stops
         if (options.Http is not null)
             AddHttpPorts(builder.Services, options);
         using var host = builder.Build();
+        SystemdNotifications.Register(host.Services.GetRequiredService<IHostApplicationLifetime>());
 
         var server = host.Services.GetRequiredService<QuorateServer>();
         (host.Services.GetService<ILoggerProvider>() as ConsoleLog)?.ReportTo(server.Audit);
