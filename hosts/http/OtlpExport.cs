@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -30,7 +31,7 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
                 "quorate", serviceVersion: options.Settings.Version, serviceInstanceId: $"{Environment.MachineName}/{options.Settings.Id}")
                 .AddEnvironmentVariableDetector())
             .AddMeter("Quorate")
-            .AddOtlpExporter(exporter => Configure(exporter, options.Http!.Otlp!))
+            .AddOtlpExporter(exporter => Configure(exporter, options.Http!))
             .Build();
         return Task.CompletedTask;
     }
@@ -41,11 +42,15 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
 
     public void Dispose() => _provider?.Dispose();
 
-    private void Configure(OtlpExporterOptions exporter, Uri collector)
+    private void Configure(OtlpExporterOptions exporter, HttpOptions http)
     {
         var isGrpc = Variable("PROTOCOL") == "grpc";
         exporter.Protocol = isGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
-        exporter.Endpoint = isGrpc ? collector : new($"{collector.ToString().TrimEnd('/')}/v1/metrics");
+        exporter.Endpoint = isGrpc || http.IsOtlpMetricsUrl ? http.Otlp! : new($"{http.Otlp!.ToString().TrimEnd('/')}/v1/metrics");
+        // By itself, the exporter reads only the variables that all signals share.
+        exporter.Headers = Variable("HEADERS");
+        if (int.TryParse(Variable("TIMEOUT"), CultureInfo.InvariantCulture, out var timeout) && timeout > 0)
+            exporter.TimeoutMilliseconds = timeout;
         // Use a custom HttpClient. The exporter's default client blocks thread pool threads on DNS lookups and certificate downloads, which
         // would delay the server's socket I/O.
         exporter.HttpClientFactory = () => new(new SocketsHttpHandler { ConnectCallback = HostConnector.Connect, SslOptions = _tls })

@@ -149,8 +149,8 @@ internal static class ConfigKeys
             static (d, v) => d.Http.MetricsPort = Port(v)),
         new("metricsProvider.httpHost", "local address or hostname for that port (127.0.0.1); 0.0.0.0 for all addresses",
             static (d, v) => d.Http.MetricsHost = v.Text("a local address or hostname")),
-        Http("quorate.otlpEndpoint", "OTLP endpoint to send metrics to, such as http://collector:4318",
-            static (o, v) => o with { Otlp = Url(v) }),
+        Http(OtelVariables.Key, "OTLP endpoint to send metrics to, such as http://collector:4318",
+            static (o, v) => o with { Otlp = Url(v), IsOtlpMetricsUrl = false }),
         Setting("extendedTypesEnabled", "true: TTL znodes may be created (true)", static (s, v) => s with { ExtendedTypes = v.Boolean() }),
         Setting("enforceQuota", "true: hard quotas are enforced (false)", static (s, v) => s with { EnforceQuota = v.Boolean() }),
         Setting("skipACL", "yes: access control lists are ignored (no)",
@@ -327,10 +327,7 @@ internal static class ConfigKeys
         value.Value is ['/', not '/', ..] && !value.Value.EndsWith('/') ? value.Value : throw value.Refused(
             "expected a path such as /commands");
 
-    private static Uri Url(ConfigValue value) =>
-        Uri.TryCreate(value.Value, UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttp || url.Scheme == Uri.UriSchemeHttps)
-            ? url
-            : throw value.Refused("expected a URL such as http://collector:4318");
+    private static Uri Url(ConfigValue value) => OtelVariables.ParseUrl(value.Value) ?? throw value.Refused(OtelVariables.ExpectedUrl);
 
     private static int? Timeout(ConfigValue value)
     {

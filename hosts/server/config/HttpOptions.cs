@@ -22,4 +22,7 @@ internal sealed record HttpOptions
 
     /// <summary>The OTLP endpoint to which metrics are exported; null disables the export.</summary>
     public Uri? Otlp { get; init; }
+
+    /// <summary>Whether <see cref="Otlp"/> is the complete URL for metrics. Otherwise it is the collector's base URL.</summary>
+    public bool IsOtlpMetricsUrl { get; init; }
 }

@@ -34,11 +34,6 @@ public sealed class ZooConfig
 
     internal const string OwnProviders = "org.apache.zookeeper.server.auth.";
 
-    private const string OtlpKey = "quorate.otlpEndpoint";
-
-    /// <summary>The standard OpenTelemetry variable for the collector endpoint.</summary>
-    private const string OtlpVariable = "OTEL_EXPORTER_OTLP_ENDPOINT";
-
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [];
     private IDictionary? _variables;
@@ -81,15 +76,15 @@ public sealed class ZooConfig
         return this;
     }
 
-    /// <summary>Adds the QUORATE_ environment variables and the standard OpenTelemetry endpoint variable.</summary>
+    /// <summary>Adds the QUORATE_ environment variables and the standard OpenTelemetry variables.</summary>
     /// <remarks><see cref="Build"/> then rejects security settings that appear only in JVM options, such as SERVER_JVMFLAGS.</remarks>
     /// <exception cref="StartRefusedException">Two variables give one key different values.</exception>
     internal ZooConfig AddEnvironment(IDictionary variables)
     {
         _variables = variables;
         _builder.Package = Package.Of(variables);
-        if (variables[OtlpVariable] is string { Length: > 0 } collector)
-            Add(OtlpKey, collector, $"environment variable {OtlpVariable}");
+        if (OtelVariables.Apply(variables, _builder.Http, _builder.AddNote))
+            _values.RemoveAll(static value => value.Key == OtelVariables.Key);
         var first = _values.Count;
         foreach (var name in variables.Keys.OfType<string>().Order(StringComparer.Ordinal))
         {

@@ -34,6 +34,25 @@ public sealed class OtlpExportTests
         await stopped;
     });
 
+    [Fact(Timeout = 120_000)]
+    public async Task The_OTEL_variables_for_metrics_override_the_general_ones()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var collector = new HttpListener();
+        var address = $"http://127.0.0.1:{ServerProcess.FreePort()}/";
+        collector.Prefixes.Add(address);
+        collector.Start();
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        server.Variables["OTEL_METRIC_EXPORT_INTERVAL"] = "200";
+        server.Variables["OTEL_EXPORTER_OTLP_ENDPOINT"] = address;
+        server.Variables["OTEL_EXPORTER_OTLP_HEADERS"] = "tenant=general";
+        server.Variables["OTEL_EXPORTER_OTLP_METRICS_ENDPOINT"] = address + "own";
+        server.Variables["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] = "tenant=own";
+        await server.Start(cancel);
+        var request = (await collector.GetContextAsync().WaitAsync(cancel)).Request;
+        Assert.Equal(("/own", "own"), (request.Url!.AbsolutePath, request.Headers["tenant"]));
+    }
+
     [Theory(Timeout = 120_000)]
     [InlineData("OTEL_EXPORTER_OTLP_", true), InlineData("OTEL_EXPORTER_OTLP_METRICS_", true), InlineData("OTEL_EXPORTER_OTLP_", false)]
     public async Task OTLP_export_presents_a_client_certificate_and_sends_only_to_a_trusted_collector(string prefix, bool isTrusted)
