@@ -16,6 +16,7 @@ internal static class CountersPage
         var view = server.Admin;
         json.WriteBoolean("isOpen", caller.Refusal() is null);
         json.WriteBoolean("isServing", server.ServesReads);
+        json.WriteBoolean("isReadOnly", server is { ServesReads: true, State: ServerState.Looking });
         json.WriteNumber("uptime", view.Uptime.TotalMilliseconds);
         json.WriteNumber("znodes", view.ZnodeCount);
         json.WriteNumber("ephemerals", view.EphemeralCount);

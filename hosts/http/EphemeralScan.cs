@@ -8,13 +8,16 @@ namespace Quorate.Hosts.Http;
 /// A scan for ephemeral znodes. Siblings come oldest first, so a truncated list omits waiters rather than the lock holder.
 /// </summary>
 /// <param name="owner">The session whose ephemeral znodes to list, or null to list all that could be part of a lock or an election.</param>
+/// <param name="search">A text that the path of a listed lock must contain, ignoring case.</param>
 /// <param name="seesAll">Whether the caller may read every znode.</param>
-internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("/", seesAll)
+internal sealed class EphemeralScan(SessionId? owner, string search, bool seesAll) : TreeScan("/", seesAll)
 {
     private const int EphemeralsMax = 5000;
     private const int SummaryBytesMax = 1024;
 
-    private readonly List<(byte[] Path, byte[] Data, Stat Stat, bool IsInstance)> _found = [];
+    private readonly List<(byte[] Path, byte[] Data, Stat Stat, LockRole Role, int LockPathLength)> _found = [];
+    private readonly LockPaths _locks = new();
+    private readonly TextBuffer _lockPath = new();
     private int _count, _bytes;
 
     /// <inheritdoc/>
@@ -24,7 +27,7 @@ internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("
     public Page ToPage() => Page.Json(json =>
     {
         json.WriteStartArray("znodes");
-        foreach (var (path, data, stat, isInstance) in _found)
+        foreach (var (path, data, stat, role, lockPathLength) in _found)
         {
             json.WriteStartObject();
             json.WriteString("path", path);
@@ -32,7 +35,8 @@ internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("
             // Write the fencing token as a string, because a zxid can be too large for a JavaScript number.
             json.WriteString("token", stat.Czxid.Value.ToString(CultureInfo.InvariantCulture));
             json.WriteNumber("created", stat.Ctime);
-            json.WriteBoolean("isInstance", isInstance);
+            json.WriteString("role", role.ToString());
+            json.WriteString("lock", path.AsSpan(0, lockPathLength));
             ZnodePages.WriteData(json, data);
             json.WriteEndObject();
         }
@@ -49,16 +53,15 @@ internal sealed class EphemeralScan(SessionId? owner, bool seesAll) : TreeScan("
             return 0;
         var path = tree.PathOf(slot);
         var data = tree.DataOf(slot, out _);
-        var isInstance = RegistryPaths.LooksLikeInstance(tree, slot);
-        // When listing locks, skip service discovery registrations. Otherwise a large registry would fill the list and crowd out the locks.
-        var couldBeLock = !isInstance || tree.IsContender(slot) || tree.ChildCountOf(tree.ParentOf(slot)) == 1;
-        if (owner is null && !couldBeLock)
+        var role = _locks.RoleOf(tree, slot, out var lockPath);
+        // Filter before counting, so that registrations and other locks cannot fill the list and crowd out the wanted ones.
+        if (owner is null && (role == LockRole.None || !_lockPath.Decode(lockPath).Contains(search, StringComparison.OrdinalIgnoreCase)))
             return path.Length + data.Length;
         var summary = ZnodePages.Beginning(data, SummaryBytesMax);
         _count++;
-        _bytes += path.Length + summary.Length;
+        _bytes += path.Length + lockPath.Length + summary.Length;
         if (!IsFull)
-            _found.Add((path.ToArray(), summary.ToArray(), tree.StatOf(slot), isInstance));
+            _found.Add((path.ToArray(), summary.ToArray(), tree.StatOf(slot), role, lockPath.Length));
         return path.Length + data.Length;
     }
 }

@@ -26,6 +26,9 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     /// </summary>
     private const int WriteBytes = 64 << 10;
 
+    /// <summary>The console sends znode paths in URLs, where a Chinese character takes nine bytes.</summary>
+    private const int RequestLineBytesMax = 64 << 10;
+
     private readonly Func<HttpRequest, Task<Page>> _find;
     private readonly ILogger _log;
     private readonly KestrelServer _kestrel;
@@ -56,6 +59,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         var options = new KestrelServerOptions { AddServerHeader = false };
         options.Limits.KeepAliveTimeout = idleTimeout;
         options.Limits.MaxRequestBodySize = 0;
+        options.Limits.MaxRequestLineSize = RequestLineBytesMax;
         options.Listen(Endpoint, listen => listen.Use(next => connection => Serve(connection, next, limits)));
         _kestrel = new(Options.Create(options), new HttpAcceptor(socket, limits.ReservedDescriptors), NullLoggerFactory.Instance);
     }

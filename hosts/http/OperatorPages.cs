@@ -116,8 +116,11 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                     return Ended();
                 }
             case "/api/ephemerals":
-                var ephemerals = new EphemeralScan(SessionOf(query["session"]), options.Settings.SkipAcl);
+                var ephemerals = new EphemeralScan(SessionOf(query["session"]), query["find"].ToString(), options.Settings.SkipAcl);
                 return await ScanInTurn(ephemerals, ephemerals.ToPage);
+            case "/api/children":
+                var children = new ChildScan(query["path"].ToString(), query["find"].ToString(), options.Settings.SkipAcl);
+                return await ScanInTurn(children, children.ToPage);
             case "/api/services":
                 var services = new ServiceScan(query["path"], options.Settings.SkipAcl);
                 return await ScanInTurn(services, services.ToPage, services.Decode);

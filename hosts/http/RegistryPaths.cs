@@ -37,7 +37,7 @@ internal static class RegistryPaths
     /// </summary>
     public static bool LooksLikeInstance(Tree tree, int slot)
     {
-        if (tree.ParentOf(slot) == Tree.Root)
+        if (tree.ParentOf(slot) == Tree.Root || LockPaths.IsInQueue(tree, slot))
             return false;
         var data = tree.DataOf(slot, out _);
         var hasJsonAddress = data.IndexOf("\"endpoint\""u8) > 0 || data.IndexOf("\"address\""u8) > 0;

@@ -80,7 +80,9 @@ internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ??
         var path = tree.PathOf(slot);
         if (isService && !isEphemeral)
         {
-            ServiceAt(Encoding.UTF8.GetString(path))?.Children = totals.Children;
+            var service = ServiceAt(Encoding.UTF8.GetString(path));
+            service?.Children = totals.Children;
+            service?.IsGuess = false;
             return path.Length;
         }
         var data = tree.DataOf(slot, out _);
@@ -129,6 +131,7 @@ internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ??
     {
         json.WriteStartObject();
         json.WriteString("path", path);
+        json.WriteBoolean("isGuess", service.IsGuess);
         foreach (var status in Enum.GetValues<ServiceStatus>())
             json.WriteNumber(NameOf(status), service.Counts[(int)status]);
         json.WriteNumber(NameOf(null), Math.Max(0, service.Children.GetValueOrDefault() - service.Counts.Sum()));
@@ -172,5 +175,8 @@ internal sealed class ServiceScan(string? only, bool seesAll) : TreeScan(only ??
         /// The number of children of the service's znode. Children that were not decoded are reported as instances with unknown status.
         /// </summary>
         public int? Children { get; set; }
+
+        /// <summary>Whether the znode is outside the default registry paths, and counts as a service only by its children's data.</summary>
+        public bool IsGuess { get; set; } = true;
     }
 }

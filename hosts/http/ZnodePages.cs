@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Unicode;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
@@ -11,14 +12,21 @@ namespace Quorate.Hosts.Http;
 /// </summary>
 internal sealed class ZnodePages(ServerOptions options)
 {
-    private const int ChildrenMax = 500;
+    public const int ChildrenMax = 500;
     private const int DataBytesMax = 64 << 10;
+
+    /// <summary>The number of bytes that can follow the first byte of a UTF-8 character.</summary>
+    private const int ContinuationBytesMax = 3;
 
     /// <summary>
     /// The maximum total size of the names, paths and data in one listing. Limiting the number of items is not enough: a single name can be
     /// a megabyte long, and six times that when JSON-escaped.
     /// </summary>
     public const int ListBytesMax = 1 << 20;
+
+    /// <summary>The control characters except tab and line breaks. A browser hides them, so the number 55 would look like "7".</summary>
+    private static readonly SearchValues<byte> ControlBytes =
+        SearchValues.Create([.. Enumerable.Range(0, ' ').Except(['\t', '\n', '\r']).Select(static code => (byte)code), 0x7F]);
 
     /// <summary>Returns a znode: its data, Stat, access control list and children.</summary>
     public Page Znode(Server server, string path)
@@ -50,16 +58,7 @@ internal sealed class ZnodePages(ServerOptions options)
             {
                 if ((bytes -= tree.NameOf(child).Length) < 0)
                     break;
-                json.WriteStartObject();
-                json.WriteString("name", tree.NameOf(child));
-                var isReadable = access.MayRead(child);
-                json.WriteBoolean("isReadable", isReadable);
-                if (isReadable)
-                {
-                    json.WriteNumber("children", tree.ChildCountOf(child));
-                    json.WriteNumber("bytes", tree.DataOf(child, out _).Length);
-                }
-                json.WriteEndObject();
+                ListedChild.Of(tree, child, access.MayRead(child)).Write(json);
             }
             json.WriteEndArray();
         });
@@ -87,15 +86,16 @@ internal sealed class ZnodePages(ServerOptions options)
     {
         var part = data[..Math.Min(data.Length, max)];
         // If the truncation split a UTF-8 character, back up to that character's start.
-        while (part.Length < data.Length && part.Length > 0 && (data[part.Length] & 0xC0) == 0x80)
-            part = part[..^1];
+        for (var end = part.Length; end < data.Length && end >= Math.Max(0, max - ContinuationBytesMax); end--)
+            if ((data[end] & 0xC0) != 0x80)
+                return data[..end];
         return part;
     }
 
-    /// <summary>Writes data as text if it is UTF-8, and otherwise in Base64.</summary>
+    /// <summary>Writes data as text if it is UTF-8 without control characters, and otherwise in Base64.</summary>
     public static void WriteData(Utf8JsonWriter json, ReadOnlySpan<byte> part)
     {
-        if (Utf8.IsValid(part))
+        if (Utf8.IsValid(part) && !part.ContainsAny(ControlBytes))
             json.WriteString("data", part);
         else
             json.WriteBase64String("dataBase64", part);

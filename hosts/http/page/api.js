@@ -9,6 +9,11 @@ export class Refusal extends Error {
     super(message);
     this.status = status;
   }
+
+  /** Whether the server has answered the question. Otherwise it is only unable to answer at the moment. */
+  get isFinal() {
+    return this.status >= 400 && this.status < 500;
+  }
 }
 
 /** Returns the JSON at a path, or throws a Refusal. Its status is 0 if the server has not answered before the signal. */
@@ -21,6 +26,8 @@ export async function read(path, query, signal) {
   } catch {
     throw new Refusal(0, 'The server is not responding.');
   }
+  if (response.status === 414)
+    throw new Refusal(414, 'The path or the search is too long for the console.');
   if (!response.ok)
     throw new Refusal(response.status, text.trim());
   return JSON.parse(text);

@@ -1,97 +1,80 @@
-// Infers locks and elections from the ephemeral znodes.
+// Groups ephemeral znodes into locks and elections, by the roles that LockPaths.cs gives them.
 
 import {
-  badge, card, contains, count, dateOf, heading, hiddenNote, link, nameOf, notice, parentOf, search, sessionLink, table, tag, toolbar,
+  badge, bytesOf, card, count, dateOf, footnote, guess, heading, hex, hiddenNote, link, nameOf, notice, search, sessionLink, table, tag,
+  toolbar,
 } from './markup.js';
 
-export const locks = { load: read => read('ephemerals'), view };
+export const locks = { searchesAtServer: true, load: (read, { find }) => read('ephemerals', { find: find.trim() }), view };
 
 /** The names that Curator, kazoo and Quorate's own recipes give to the znodes of a queue. */
-const contender = /(latch-|lock-|lease-|__READ__|__WRIT__|__lock__|__rlock__)-?\d{10,11}$/;
-const kinds = { 'latch-': 'election', 'lock-': 'lock', 'lease-': 'semaphore', '__lock__': 'lock' };
+const contender = /(latch-|lock-|lease-|__READ__|__WRIT__|__lock__|__rlock__)[-+]?\d+$/;
+const kinds = { 'latch-': 'election', 'lease-': 'semaphore' };
+const guessedKinds = { Sequential: 'election', Leader: 'election', Single: 'single ephemeral' };
 
-/** Matches sequential znodes with any prefix. A longer number may be a timestamp, so it counts only if it ends in a zero-padded counter. */
-const sequential = /(^|\D)\d{10}$|0000\d{6}$/;
+const isGuess = znode => znode.role in guessedKinds;
+const markerOf = znode => nameOf(znode.path).match(contender)?.[1];
+const isReader = znode => /READ|rlock/.test(markerOf(znode));
 
-/** The names of single ephemerals used for leader election: /controller of Kafka, /hbase/master, ActiveStandbyElectorLock of Hadoop. */
-const leaderName = /leader|master|controller|primary|elect/i;
-
-/**
- * Returns the locks and elections in their three forms: queues of recipes, other queues of sequential znodes, and single ephemerals.
- * A server cannot know what a znode means. So the last two leave out what looks like an entry in a list of members or instances.
- */
-function locksOf(znodes) {
-  const recipes = queuesOf(znodes);
-  const taken = new Set(recipes.map(queue => queue.path));
-  const others = znodes.filter(znode => !taken.has(parentOf(znode.path)) || !sequential.test(znode.path) && !contender.test(znode.path));
-  const found = [...recipes];
-  for (const [parent, children] of groupsOf(others)) {
-    const waiting = children.filter(znode => sequential.test(znode.path) && !znode.isInstance).sort(byToken);
-    if (waiting.length > 0)
-      found.push({ path: parent, kind: 'election', holders: 1, waiting, showsNames: true });
-    for (const znode of children.filter(child => !sequential.test(child.path))) {
-      const name = nameOf(znode.path);
-      const isAlone = children.length === 1 && !/^\d+$|:\d|,\d/.test(name) && !znode.isInstance;
-      const leads = leaderName.test(name) && !/\d/.test(name);
-      if (leads || isAlone || /lock$/i.test(name) || /\/locks?$/i.test(parent))
-        found.push({ path: znode.path, kind: leads ? 'election' : 'single ephemeral', holders: 1, waiting: [znode] });
-    }
-  }
-  return found.sort((a, b) => a.path < b.path ? -1 : 1);
-}
-
+// The numbers in the names repeat at 2^31 - 1, so only the tokens give the order.
 const byToken = (a, b) => Number(BigInt(a.token) - BigInt(b.token));
 
-/** Groups znodes by their parents. */
-function groupsOf(znodes) {
-  const groups = new Map(znodes.map(znode => [parentOf(znode.path), []]));
-  for (const znode of znodes)
-    groups.get(parentOf(znode.path)).push(znode);
-  return groups;
+function locksOf(znodes) {
+  const groups = new Map(znodes.map(znode => [znode.lock, []]));
+  for (const znode of znodes.toSorted(byToken))
+    groups.get(znode.lock).push(znode);
+  return [...groups].map(([path, members]) => ({ path, ...queueOf(members) })).sort((a, b) => a.path < b.path ? -1 : 1);
 }
 
-/** Groups the znodes of recipes into queues, each in the order of its tokens. The numbers in the names repeat at 2^31 - 1. */
-function queuesOf(znodes) {
-  const contenders = znodes.map(znode => ({ ...znode, marker: nameOf(znode.path).match(contender)?.[1] })).filter(znode => znode.marker);
-  return [...groupsOf(contenders)].map(([path, waiting]) => {
-    waiting.sort(byToken);
-    const shared = waiting[0].marker !== 'lease-' && waiting.some(one => /READ|WRIT|rlock/.test(one.marker));
-    const kind = shared ? 'read-write lock' : kinds[waiting[0].marker];
-    return { path, kind, waiting, holders: shared ? leadingReaders(waiting) : kind === 'semaphore' ? 0 : 1 };
-  });
-}
-
-function leadingReaders(waiting) {
-  const isReader = one => /READ|rlock/.test(one.marker);
-  const firstWriter = waiting.findIndex(one => !isReader(one));
-  return firstWriter < 0 ? waiting.length : Math.max(firstWriter, 1);
+/** Returns the kind of a lock, its znodes with the holders first, and the number of holders, which is null if it is unknown. */
+function queueOf(members) {
+  const withRole = role => members.filter(znode => znode.role === role);
+  if (members.every(isGuess))
+    return { kind: guessedKinds[members[0].role], znodes: members, holders: 1, isGuess: true };
+  const znodes = withRole('Contender'), permits = withRole('HoldsPermit');
+  if (znodes.length === 0)
+    return { kind: 'semaphore', znodes: [...permits, ...withRole('AwaitsPermit')], holders: permits.length };
+  const kind = kinds[markerOf(znodes[0])] ?? 'lock';
+  if (kind === 'semaphore')
+    return { kind, znodes, holders: null };
+  if (!znodes.some(znode => isReader(znode) || markerOf(znode) === '__WRIT__'))
+    return { kind, znodes, holders: 1 };
+  const firstWriter = znodes.findIndex(znode => !isReader(znode));
+  return { kind: 'read-write lock', znodes, holders: firstWriter < 0 ? znodes.length : Math.max(firstWriter, 1) };
 }
 
 function placeOf(queue, at) {
-  if (queue.kind === 'semaphore')
+  if (queue.holders === null)
     return badge('plain', at + 1);
   if (at >= queue.holders)
     return badge('plain', `waits, ${at + 1 - queue.holders}`);
-  return badge('good', queue.kind === 'election' ? 'leads' : 'holds');
+  return badge(queue.isGuess ? 'plain' : 'good', queue.kind === 'election' ? 'leads' : 'holds');
+}
+
+function dataOf(znode) {
+  if (znode.dataBase64)
+    return tag('code.clamp', badge('plain', 'binary'), ' ', bytesOf(znode.dataBase64).map(byte => hex(byte)).join(' '));
+  return tag('code.clamp', znode.data || (znode.role === 'Sequential' && nameOf(znode.path)));
 }
 
 function queueCard(queue) {
-  const dataOf = one => tag('code.clamp', one.data || (queue.showsNames && nameOf(one.path)));
-  return card(link('znode', queue.path), queue.kind, tag('div.tall', table(['Position', 'Data.long', 'Fencing token', 'Since', 'Session'],
-    queue.waiting.map((one, at) => [placeOf(queue, at), dataOf(one), one.token, dateOf(one.created), sessionLink(one.session)]),
-    null, 'stacked.even')));
+  const isQueue = queue.znodes.every(znode => ['Contender', 'AwaitsPermit', 'Sequential'].includes(znode.role));
+  const columns = ['Position', 'Data.long', 'Fencing token', isQueue ? 'Queued' : 'Created', 'Session'];
+  const rows = queue.znodes.map((one, at) => [placeOf(queue, at), dataOf(one), one.token, dateOf(one.created), sessionLink(one.session)]);
+  return card(link('znode', queue.path), [queue.kind, ' ', queue.isGuess && guess()],
+    tag('div.tall', table(columns, rows, null, 'stacked.even')),
+    queue.isGuess && footnote('The console guesses this from the names. It may be no lock, but a list of workers or a heartbeat.'));
 }
 
 function view(list, { find }) {
   const queues = locksOf(list.znodes);
-  const shown = queues.filter(queue => contains(queue.path, find));
   return [
     heading('Locks and leaders', 'Locks and elections used by your applications'),
     tag('section.card',
-      toolbar(search('Search by path', find), tag('p.muted', count(shown.length, 'result'))),
-      !list.isComplete && notice('This list is incomplete: the number of ephemeral znodes exceeds the console limit.'),
-      queues.length === 0 && tag('p.empty', 'No locks or leaders found. Use quorate lock to acquire a lock.'),
+      toolbar(search('Search by path', find), tag('p.muted', !list.isComplete && 'At least ', count(queues.length, 'result'))),
+      !list.isComplete && notice('This list exceeds the console limit, and is incomplete. Search for a path to find the other locks.'),
+      queues.length === 0 && !find && tag('p.empty', 'No locks or leaders found. Use quorate lock to acquire a lock.'),
       hiddenNote(list)),
-    shown.map(queueCard),
+    queues.map(queueCard),
   ];
 }

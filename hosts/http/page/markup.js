@@ -67,8 +67,18 @@ export function bytes(value) {
 export const parentOf = path => path.slice(0, Math.max(path.lastIndexOf('/'), 1));
 export const nameOf = path => path.slice(path.lastIndexOf('/') + 1);
 export const escaped = path => path.split('/').map(encodeURIComponent).join('/');
-export const link = (page, path, text = path) => tag('a', { href: `#/${page}${escaped(path)}` }, text);
+export const link = (page, path, text = path) => tag('a', { href: `#/${page}${escaped(path)}` }, spelled(text));
 export const sessionLink = id => tag('code', link('sessions', `/${id}`, id));
+
+/** Blanks that a browser would collapse or that nobody would see: several in a row, or at either end of a name. */
+const unseenBlanks = /([\s\p{Cf}]{2,}|(?<=^|\/)[\s\p{Cf}]|[\s\p{Cf}](?=$|\/))/u;
+
+/** Returns a name or a path with such blanks highlighted. */
+export const spelled = text => text.split(unseenBlanks).map((part, at) => at % 2 ? tag('span.blank', part) : part || null);
+
+/** Returns the bytes of a Base64 text. */
+export const bytesOf = base64 => Array.from(atob(base64), character => character.charCodeAt());
+export const hex = (value, digits = 2) => value.toString(16).padStart(digits, '0');
 
 /** Returns the current page's URL with one query parameter changed. */
 export function addressWith(name, value) {
@@ -87,6 +97,7 @@ export const heading = (title, ...text) => tag('div.heading', tag('h1', title), 
 export const card = (title, aside, ...content) => tag('section.card', tag('div.head', tag('h2', title), tag('p.muted', aside)), content);
 export const toolbar = (...parts) => tag('div.head', parts);
 export const search = (label, value) => tag('input', { id: 'search', type: 'search', placeholder: label, 'aria-label': label, value });
+export const guess = () => badge('warn', 'guess');
 
 /** Links that set a parameter of the page, from an object with a label for each value. */
 export const choice = (name, chosen, labels) => tag('div.choice', Object.entries(labels).map(([value, label]) =>

@@ -8,8 +8,8 @@ import {
 export const sessions = {
   searchesAtServer: true,
   load: (read, { path, by, find }) =>
-    path === '/' ? read('sessions', { by: by ?? 'watches', find: find.trim() }) : loadSession(read, nameOf(path)),
-  view: (data, place) => place.path === '/' ? rankedSessions(data, place) : oneSession(data, nameOf(place.path)),
+    path === '/' ? loadRanking(read, { by: by ?? 'watches', find: find.trim() }) : loadSession(read, sessionIdOf(path)),
+  view: (data, place) => place.path === '/' ? rankedSessions(data, place) : oneSession(data, sessionIdOf(place.path)),
 };
 
 export const subtrees = {
@@ -18,6 +18,24 @@ export const subtrees = {
 };
 
 const extent = (shown, total, noun) => shown < total ? `Top ${shown} of ${count(total, noun)}` : count(total, noun);
+
+/** Returns the id at the end of a path as the server writes it: in lower case, with 0x and without leading zeros. */
+const sessionIdOf = path => nameOf(path).trim().toLowerCase().replace(/^(?:0x)?0*([0-9a-f]+)$/, '0x$1');
+
+/** Adds the other members that have clients. They are missing if the caller may not see the members. */
+async function loadRanking(read, query) {
+  const [ranking, cluster] = await Promise.all([read('sessions', query), read('status').catch(() => null)]);
+  const others = cluster?.status.members.filter(member => member.id !== cluster.status.id && member.connections > 0);
+  return { ...ranking, others };
+}
+
+/** A member does not know to which other member a session is connected, so this names all that have clients. */
+function otherMembersNote({ others = [] }) {
+  const hostOf = member => member.peerAddress.match(/^\[.*?\]|^[^:]*/)[0];
+  const names = others.map(member => `member ${member.id} on ${hostOf(member)} (${count(member.connections, 'connection')})`);
+  return others.length > 0 && notice('Only the clients of this member are ranked. ',
+    `For the others, open the console of ${new Intl.ListFormat('en').format(names)}.`);
+}
 
 function sessionTable(list, by, empty) {
   const most = list.reduce((max, session) => Math.max(max, session[by] ?? 0), 0);
@@ -38,6 +56,7 @@ function rankedSessions(ranking, place) {
     tag('section.card',
       toolbar(search('Search by ID or address', place.find),
         choice('by', by, { watches: 'Watches', ephemerals: 'Ephemerals', requests: 'Requests' })),
+      by !== 'ephemerals' && otherMembersNote(ranking),
       sessionTable(ranking.sessions, by, 'No sessions found.'),
       footnote('A member reports addresses, watches and requests only for its own clients. Requests are counted per connection.')),
   ];

@@ -22,15 +22,18 @@ function commandFor({ name, path }) {
 export function explain(refusal, place) {
   if (refusal.status === 404)
     return panel('Not found', tag('p', refusal.message, ' ', link(place.name, parentOf(place.path), 'Go to its parent.')));
-  if (refusal.status !== 403)
+  if (!refusal.isFinal)
     return panel('Waiting for the server', tag('p', refusal.message), tag('p.muted', 'Retrying automatically.'));
   const command = tag('pre', commandFor(place));
+  if (refusal.status !== 403)
+    return panel('Cannot show this page', tag('p', refusal.message, ' Run this on the server host:'), command);
   if (place.name === 'sessions' && traffic.counters?.isOpen)
     return panel('Enable the session list',
       tag('p', 'This page is disabled by default. Once it is enabled, anyone who can reach this port or the client port can list ',
         'the addresses of your clients. ',
-        'To enable it, add ', tag('code', 'cons'), ' to this setting in zoo.cfg and restart the server:'),
+        'To enable it, add ', tag('code', 'cons'), ' to this setting in zoo.cfg on all members, and restart them one at a time:'),
       tag('pre', '4lw.commands.whitelist=cons'),
+      tag('p', 'While the members differ in this setting, Overview reports that the cluster needs attention.'),
       tag('p', 'If you run the server without a zoo.cfg, start it like this:'),
       tag('pre', 'quorate serve --4lw.commands.whitelist cons'),
       tag('p', 'To see the same list without changing any settings, run this on the server host:'), command);

@@ -1,8 +1,8 @@
 // The list of services, and the instances of one.
 
 import {
-  badge, byName, choice, contains, count, dateOf, footnote, heading, hiddenNote, link, notice, number, search, sessionLink, table, tag,
-  toolbar,
+  badge, byName, choice, contains, count, dateOf, footnote, guess, heading, hiddenNote, link, notice, number, search, sessionLink, spelled,
+  table, tag, toolbar,
 } from './markup.js';
 
 const states = {
@@ -13,6 +13,7 @@ const states = {
 };
 const order = Object.keys(states);
 const troubles = order.filter(state => state !== 'ready');
+const guessing = 'Elsewhere it guesses that ephemeral znodes with an address are instances.';
 const marksMax = 20;
 const worstFirst = ['bad', 'warn', 'plain', 'good'];
 
@@ -70,11 +71,11 @@ function all(list, { find, only }) {
       hiddenNote(list),
       table(['Service.long', 'Health', 'Instances.extra', ...columns.map(state => `${states[state].label}.number.extra`)],
         (only ? [only] : worstFirst).flatMap(withTone).map(service => [
-          tag('strong', link('services', service.path, titleOf(service.path))),
+          [tag('strong', link('services', service.path, titleOf(service.path))), ' ', service.isGuess && guess()],
           [healthOf(service), countsOf(service, troubles).map(text => tag('p.phone.small.muted', text))],
           marksOf(service), ...columns.map(state => amount(service, state))]),
         list.services.length > 0 ? 'No matching services.' : 'No services found. Use quorate register to add an instance.'),
-      footnote('The console lists all services under /services, plus ephemerals elsewhere in Quorate, Curator or Dubbo format.',
+      footnote('The console lists all services under /services and /dubbo. ', guessing,
         hasUnknown && ' Instances marked unknown are private, malformed, or in another format.')),
   ];
 }
@@ -85,7 +86,8 @@ function one(list, { path, find }) {
     .filter(instance => contains([instance.id, instance.endpoint, instance.zone, states[instance.status].label].join(' '), find))
     .sort((a, b) => order.indexOf(a.status) - order.indexOf(b.status) || byName(a.id, b.id));
   return [
-    heading(tag('span.path', link('services', '', 'Services'), tag('span.muted', '/'), titleOf(path)), service && healthOf(service)),
+    heading(tag('span.path', link('services', '', 'Services'), tag('span.muted', '/'), tag('span', spelled(titleOf(path)))),
+      service && [healthOf(service), ' ', service.isGuess && guess()]),
     tag('section.card',
       toolbar(search('Search instances', find), tag('p.muted', service && countsOf(service, order).join(' · '))),
       !list.isComplete && notice(`This list is incomplete: the console reads only ${count(list.instances.length, 'instance')}.`),
@@ -94,6 +96,7 @@ function one(list, { path, find }) {
         instance.endpoint === null ? tag('span.muted', instance.fault) : tag('code', instance.endpoint),
         badge(states[instance.status].tone, states[instance.status].label), instance.zone, instance.weight,
         tag('span.clamp', link('znode', `${path}/${instance.id}`, instance.id)), dateOf(instance.created),
-        instance.session && sessionLink(instance.session)]), 'No instances found.', 'stacked.instances')),
+        instance.session && sessionLink(instance.session)]), 'No instances found.', 'stacked.instances'),
+      service?.isGuess && footnote('This path is outside /services and /dubbo. ', guessing)),
   ];
 }

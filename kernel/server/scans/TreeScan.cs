@@ -34,6 +34,9 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
     /// <summary>Whether the walk can stop early, because its result is full.</summary>
     protected virtual bool IsFull => false;
 
+    /// <summary>How many levels below the top the walk descends.</summary>
+    protected virtual int DepthMax => int.MaxValue;
+
     /// <inheritdoc/>
     public bool Advance(Machine machine, Front front) => Advance(machine.Tree, IScan.PortionBytes);
 
@@ -87,7 +90,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
     private bool TryNextChild(Tree tree, CallerAccess access, Level level)
     {
         var slot = level.LastChild is { } last ? tree.NextSibling(last.Slot) : tree.FirstChild(level.Znode.Slot);
-        if (slot == Tree.None || level.Totals.Children == level.ChildrenMax)
+        if (slot == Tree.None || level.Totals.Children == level.ChildrenMax || _depth > DepthMax)
             return false;
         var child = Bookmark.Of(tree, slot);
         level.LastChild = child;

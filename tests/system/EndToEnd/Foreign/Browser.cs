@@ -41,6 +41,20 @@ internal sealed partial class Browser : IAsyncDisposable
         return browser;
     }
 
+    /// <summary>Loads a page anew, even if only its fragment differs from the current one.</summary>
+    public async Task Load(string address, CancellationToken cancel)
+    {
+        await Send("Page.navigate", new { url = "about:blank" }, cancel);
+        await Send("Page.navigate", new { url = address }, cancel);
+    }
+
+    /// <summary>Makes the requests for URLs that match one of the patterns fail, and lets all others through.</summary>
+    public async Task Block(string[] urls, CancellationToken cancel)
+    {
+        await Send("Network.enable", new { }, cancel);
+        await Send("Network.setBlockedURLs", new { urls }, cancel);
+    }
+
     /// <summary>Evaluates the given JavaScript expression in the page, and returns the result as a string.</summary>
     public async Task<string> Evaluate(string expression, CancellationToken cancel)
     {
@@ -80,8 +94,19 @@ internal sealed partial class Browser : IAsyncDisposable
         await Send("Input.dispatchKeyEvent", new { type = "keyUp", key = value, code = key, windowsVirtualKeyCode = code }, cancel);
     }
 
+    /// <summary>Replaces the text of a field.</summary>
+    public async Task Type(string selector, string text, CancellationToken cancel)
+    {
+        await Click(selector, cancel);
+        await Evaluate("document.activeElement.select()", cancel);
+        await Send("Input.insertText", new { text }, cancel);
+    }
+
     /// <summary>Scrolls to an element, and clicks at its middle.</summary>
-    public async Task Click(string selector, CancellationToken cancel)
+    public Task Click(string selector, CancellationToken cancel) => Click(selector, clickCount: 1, cancel);
+
+    /// <summary>Sends one click of a series. The second click of a double click has the count 2.</summary>
+    public async Task Click(string selector, int clickCount, CancellationToken cancel)
     {
         var middle = JsonSerializer.Deserialize<double[]>(await Evaluate($$"""
             (element => {
@@ -91,7 +116,7 @@ internal sealed partial class Browser : IAsyncDisposable
             })(document.querySelector('{{selector}}'))
             """, cancel))!;
         foreach (var type in (string[])["mousePressed", "mouseReleased"])
-            await Send("Input.dispatchMouseEvent", new { type, x = middle[0], y = middle[1], button = "left", clickCount = 1 }, cancel);
+            await Send("Input.dispatchMouseEvent", new { type, x = middle[0], y = middle[1], button = "left", clickCount }, cancel);
     }
 
     /// <summary>Sets the viewport size in pixels, and the user's dark mode and reduced motion preferences.</summary>
@@ -107,9 +132,14 @@ internal sealed partial class Browser : IAsyncDisposable
         await Send("Emulation.setEmulatedMedia", new { features }, cancel);
     }
 
-    /// <summary>Returns the window as a PNG file.</summary>
-    public async Task<byte[]> Screenshot(CancellationToken cancel) =>
-        (await Send("Page.captureScreenshot", new { }, cancel)).GetProperty("data").GetBytesFromBase64();
+    /// <summary>Returns the window as a PNG file, and saves it in the directory "screenshots" next to the test executable.</summary>
+    public async Task<byte[]> Screenshot(string name, CancellationToken cancel)
+    {
+        var picture = (await Send("Page.captureScreenshot", new { }, cancel)).GetProperty("data").GetBytesFromBase64();
+        var folder = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "screenshots"));
+        await File.WriteAllBytesAsync(Path.Combine(folder.FullName, name + ".png"), picture, cancel);
+        return picture;
+    }
 
     /// <summary>
     /// Returns the accessible names, as a screen reader would announce them, of all elements with one of the given ARIA roles.

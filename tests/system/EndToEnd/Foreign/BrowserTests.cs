@@ -185,7 +185,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         Assert.Equal("/printer", await browser.Evaluate("document.activeElement.textContent", cancel));
         await browser.Press("Enter", cancel);
         await browser.Until(
-            "document.title === 'Znodes - Quorate' && document.querySelector('.path')?.textContent === 'root/printer'", cancel);
+            "document.title === '/printer - Znodes - Quorate' && document.querySelector('.path')?.textContent === 'root/printer'", cancel);
         await held.DisposeAsync();
         await (await waiting).DisposeAsync();
     }

@@ -73,10 +73,10 @@ public sealed class HttpCallerLimitTests
         await using var server = await RunningServer.Start(
             folder.Path, cancel, static options => options with { Http = new() { Admin = new("127.0.0.1", 0, "admin.serverPort") } });
         await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", cancel);
-        var data = new byte[1024];   // each zero byte takes 6 bytes in JSON
+        var data = Enumerable.Repeat((byte)'<', 1024).ToArray();   // each takes 6 bytes in JSON
         for (var round = 0; round < 15; round++)
             await Task.WhenAll(Enumerable.Range(100 * round, 100)
-                .Select(i => client.CreateAsync($"/{i}", data, ZnodeKind.Ephemeral, cancellationToken: cancel).AsTask()));
+                .Select(i => client.CreateAsync($"/{i}lock", data, ZnodeKind.Ephemeral, cancellationToken: cancel).AsTask()));
         using var http = new HttpClient();
         var page = await http.GetStringAsync(new Uri($"http://{server.Http[0].Endpoint}/api/ephemerals"), cancel);
         Assert.InRange(page.Length, 6_000_000, 7_000_000);
@@ -85,7 +85,7 @@ public sealed class HttpCallerLimitTests
 
     [Theory]
     [InlineData("/api/ephemerals"), InlineData("/api/sessions"), InlineData("/api/znode/"), InlineData("/commands/stats")]
-    [InlineData("/api/services"), InlineData("/api/subtrees")]
+    [InlineData("/api/services"), InlineData("/api/subtrees"), InlineData("/api/children")]
     public async Task Requests_for_large_pages_queue_up_and_an_aborted_request_leaves_the_queue(string path)
     {
         var cancel = TestContext.Current.CancellationToken;

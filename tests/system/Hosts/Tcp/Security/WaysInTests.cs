@@ -208,6 +208,7 @@ public sealed class WaysInTests : IDisposable
         foreach (var path in (string[])[
             "/", "/livez", "/readyz", "/metrics", "/api/status", "/api/ephemerals", "/api/sessions", .. commands,
             "/api/counters", "/api/services", "/api/services?path=/private", "/api/subtrees", "/api/subtrees?path=/private/hidden-name",
+            .. Paths.Select(static path => "/api/children?path=" + path), "/api/children?path=/",
             .. Words.Select(static word => "/commands/" + word), .. Paths.Select(static path => "/api/znode" + path)])
             answers += await Page(path);
         return answers;
