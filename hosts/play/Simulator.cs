@@ -13,7 +13,13 @@ internal static partial class Simulator
     private static Playthrough? _playthrough;
 
     [JSExport]
+    public static bool IsStory(string name) => StoryCatalog.All.Any(story => story.Name == name);
+
+    [JSExport]
     public static void Open(string story) => _playthrough = new(StoryCatalog.Find(story));
+
+    [JSExport]
+    public static bool IsMove(string text) => _playthrough!.IsMove(text);
 
     [JSExport]
     public static void Advance(string? move) => _playthrough!.Advance(move);

@@ -4,32 +4,45 @@ import { $, fill, nameOf, nodesOf, ofKind, seconds } from './markup.js';
 import { drawNetwork, measureNetwork } from './network.js';
 import { showEvents, showTree } from './sidebar.js';
 import { buildStage, showStage } from './stage.js';
-import { language, list, stepCount, switchLanguage, text } from './texts.js';
-import { FRAME_MS, LAST_FRAME, Timeline } from './timeline.js';
+import { language, list, query, stepCount, switchLanguage, text } from './texts.js';
+import { FRAME_MS, LAST_FRAME, LinkError, Timeline } from './timeline.js';
 
 const TRACK_FRAMES = 600;
+
+/** The least time between two updates of the address, because browsers rate-limit them. */
+const ADDRESS_MS = 350;
+
+/** How long the story's button stays inactive after it has offered to skip ahead. A click meant for that must not make a move. */
+const DOUBLE_CLICK_MS = 500;
+
+const sizes = new ResizeObserver(redraw);
 
 let simulator, timeline;
 let position = 0;      // in frames; between two frames the later one is shown
 let direction = 0;     // playback: 1 forward, -1 backward, 0 paused
 let task = null;       // work spread over several animation frames; returns true when it is done
 let shown = null;      // the frame on the page; null if the page must be updated
-let isBuilt = false, lastTick = 0, addressTimer;
+let notice = () => text('loading');   // returns the text that is shown while no story is open
+let isBuilt = false, lastTick = 0, addressSavedAt = 0, skipOfferedAt = -Infinity;
 
 const current = () => Math.ceil(position);
 const frame = () => timeline.frames[current()];
+const isSettling = () => frame()?.guide.state !== 'Watching' && performance.now() < skipOfferedAt + DOUBLE_CLICK_MS;
 const topic = () => timeline.story.replace(/\d/, '');
 
-function open(address) {
-  clearTimeout(addressTimer);
+function open() {
   isBuilt = false;
   position = 0;
+  skipOfferedAt = -Infinity;
   for (const dialog of document.querySelectorAll('dialog'))
     dialog.close();
   try {
-    timeline = new Timeline(simulator, new URL(address).hash);
+    timeline = new Timeline(simulator, location.hash);
     direction = timeline.linkedFrame === null ? 1 : 0;
     seek(timeline.linkedFrame ?? 0);
+    // Only the simulation shows whether the link's moves are possible. Find out before the story plays.
+    const arrive = task;
+    task = () => arrive() && timeline.compute(Math.min(LAST_FRAME, timeline.lastProposal + 1));
   } catch (error) {
     fail('badLink', error);
   }
@@ -37,10 +50,17 @@ function open(address) {
 
 function fail(message, error) {
   timeline = task = null;
+  notice = () => text(message, error instanceof LinkError ? text(error.key, error.value) : error.message ?? error);
   document.body.dataset.state = 'Failed';
   $('main').ariaBusy = false;
+  $('#simulating').hidden = true;
+  $('nav [aria-current]')?.removeAttribute('aria-current');
+  showNotice();
+}
+
+function showNotice() {
   fill($('#sentence'), '');
-  $('#sentence').textContent = text(message, error.message);
+  $('#sentence').textContent = notice();
 }
 
 function begin(work) {
@@ -128,33 +148,50 @@ function tick(now) {
   const elapsed = Math.min(now - lastTick, 2 * FRAME_MS);   // time does not pass in a hidden tab
   lastTick = now;
   const isRunning = direction !== 0 && !isDialogOpen();
-  if (!timeline || !(task || isRunning || !shown))
+  if (!timeline)
     return;
   try {
+    timeline.progress = null;
+    const isChanging = task || isRunning || !shown;
     if (task)
       work();
     else if (isRunning)
       pass(elapsed);
-    if (frame())
+    if (isChanging)
       show();
+    showWaiting();
+    if (now >= addressSavedAt + ADDRESS_MS)
+      saveAddress();
   } catch (error) {
     fail('badLink', error);
   }
 }
 
 function work() {
-  if (!task())
-    return;
-  task = shown = null;
-  $('main').ariaBusy = false;
-  updateAddress();
+  if (task())
+    task = shown = null;
 }
 
-/** Stores the current position in the URL. This is debounced, because browsers rate-limit history updates. */
-function updateAddress() {
-  const link = position > 0 || direction === 0 ? timeline.linkTo(current()) : `#${timeline.story}`;
-  clearTimeout(addressTimer);
-  addressTimer = setTimeout(() => history.replaceState(null, '', link), 350);
+/** Shows how far the simulator has got while the page waits for it. A move in the past replays the run from its start. */
+function showWaiting() {
+  $('#simulating').hidden = timeline.progress === null;
+  $('#simulating progress').value = timeline.progress ?? 0;
+  if (!task && direction === 1 && frame().guide.state === 'Watching')
+    skipOfferedAt = performance.now();
+  const isBusy = String(task !== null || isSettling());
+  if ($('main').ariaBusy !== isBusy)
+    $('main').ariaBusy = isBusy;
+}
+
+/** Stores the current moment in the address, so that a reload and the browser's history return to it. */
+function saveAddress() {
+  if (!timeline || task)
+    return;
+  const link = location.pathname + query + timeline.linkTo(current(), Infinity);
+  if (link === location.pathname + location.search + location.hash)
+    return;
+  addressSavedAt = performance.now();
+  history.replaceState(null, '', link);
 }
 
 function pass(elapsed) {
@@ -186,6 +223,9 @@ function show() {
 function build() {
   shown = null;
   buildStage(frame().world);
+  sizes.disconnect();
+  for (const element of document.querySelectorAll('#picture, .row'))
+    sizes.observe(element);
   document.title = `${text(`${topic()}.title`)} - Quorate`;
   document.body.dataset.story = timeline.story;
   for (const link of document.querySelectorAll('nav a'))
@@ -231,6 +271,8 @@ function translate() {
   $('#language').innerHTML = text('otherLanguage');
   isBuilt = false;
   shown = null;
+  if (!timeline)
+    showNotice();
 }
 
 function redraw() {
@@ -239,36 +281,45 @@ function redraw() {
     drawNetwork(timeline.frames, position);
 }
 
-const clicks = {
-  next: () => guidance(frame())[2](),
+// These controls act on the frame that is shown, so they wait for a task to reach its frame.
+const actions = {
+  next: ({ detail: clicks }) => clicks <= 1 && !isSettling() && guidance(frame())[2](),
   stage: ({ target }) => target.matches('.machine') && showMenu(frame(), target, make),
   repair: () => make('repair'),
   split: () => frame().splitOff.length === 0 && split(),
+  scenario: copyScenario,
+};
+// These controls replace a task.
+const controls = {
   play: () => run(direction ? 0 : 1),
   reverse: () => run(direction < 0 ? 0 : -1),
   back: () => run(0, current() - 1),
   forward: () => run(0, current() + 1),
-  link: () => showCopy(text('linkNote'), new URL(timeline.linkTo(current()), location).href),
-  scenario: copyScenario,
+  link: () => showCopy(text('linkNote'), new URL(query + timeline.linkTo(current()), location).href),
 };
-for (const [id, action] of Object.entries(clicks))
-  $(`#${id}`).addEventListener('click', event => timeline && !task && action(event));
+for (const [id, action] of Object.entries({ ...actions, ...controls }))
+  $(`#${id}`).addEventListener('click', event => timeline && (!task || id in controls) && action(event));
+document.addEventListener('click', ({ target }) => target.closest('a') && saveAddress());
 $('#time').oninput = ({ target }) => run(0, Number(target.value));
 $('#language').onclick = () => {
   switchLanguage();
   translate();
 };
-new ResizeObserver(redraw).observe($('#picture'));
 matchMedia('(prefers-color-scheme: dark)').onchange = redraw;
 
-translate();
-fill($('#sentence'), text('loading'));
-try {
+/** Starts the .NET runtime. If a file fails to load, its promise stays pending, and the error surfaces only as an unhandled rejection. */
+async function loadSimulator() {
+  const failure = new Promise((_, reject) => addEventListener('unhandledrejection', ({ reason }) => reject(reason), { once: true }));
   const { dotnet } = await import('./_framework/dotnet.js');
-  const runtime = await dotnet.create();
-  simulator = (await runtime.getAssemblyExports(runtime.getConfig().mainAssemblyName)).Quorate.Play.Simulator;
-  addEventListener('hashchange', event => open(event.newURL));   // a late update may have changed the location again
-  open(location.href);
+  const runtime = await Promise.race([dotnet.create(), failure]);
+  return (await runtime.getAssemblyExports(runtime.getConfig().mainAssemblyName)).Quorate.Play.Simulator;
+}
+
+translate();
+try {
+  simulator = await loadSimulator();
+  addEventListener('popstate', open);   // there is no hashchange between entries that also differ in their language
+  open();
   requestAnimationFrame(tick);
 } catch (error) {
   fail('notLoaded', error);

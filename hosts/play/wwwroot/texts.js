@@ -6,9 +6,13 @@ const TEXTS = { en, zh };
 
 export let language = (new URLSearchParams(location.search).get('lang') ?? navigator.language).startsWith('zh') ? 'zh' : 'en';
 
+/** The query of the page's address. It keeps the chosen language when the reader goes back to an older history entry. */
+export let query = location.search;
+
 export function switchLanguage() {
   language = language === 'en' ? 'zh' : 'en';
-  history.replaceState(null, '', `?lang=${language}${location.hash}`);
+  query = `?lang=${language}`;
+  history.replaceState(null, '', query + location.hash);
 }
 
 export const has = key => key in en;

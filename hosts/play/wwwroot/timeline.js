@@ -6,29 +6,58 @@ export const LAST_FRAME = 6000;
 const SLICE_MS = 40;
 const secondsOf = frame => frame * FRAME_MS / 1000;
 
+/** A fault in a link. The key names the text that explains it. */
+export class LinkError extends Error {
+  constructor(key, value) {
+    super(`${key}: ${value}`);
+    Object.assign(this, { key, value });
+  }
+}
+
+function decoded(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;   // a stray percent sign, which is reported with the part of the link that contains it
+  }
+}
+
 function frameOf(seconds) {
   const frame = Math.round(seconds * 1000 / FRAME_MS);
   if (!(frame >= 0 && frame <= LAST_FRAME))
-    throw new Error(`'${seconds}' is not a time from 0 to ${secondsOf(LAST_FRAME)} s`);
+    throw new LinkError('notATime', seconds);
   return frame;
 }
 
 export class Timeline {
   frames = [];
+  progress = null;     // how far the last time slice has got, from 0 to 1; null if it has reached its frame
   #simulator;
   #simulated = null;   // the frame at which the simulator stands; null if it must start again
 
   constructor(simulator, link) {
-    const [path, at] = decodeURIComponent(link.slice(1)).split('@');
+    const [path, at] = decoded(link.slice(1)).split('@');
     const [story, ...moves] = path.split('/');
     this.#simulator = simulator;
     this.story = story || 'services';
     this.moves = new Map(moves.map(move => move.split(':')).map(([time, move = '']) => [frameOf(time), move]));
     this.linkedFrame = at === undefined ? null : frameOf(at);
+    if (!simulator.IsStory(this.story))
+      throw new LinkError('notAStory', this.story);
+    this.#simulateTo(0);
+    for (const move of this.moves.values())
+      if (!simulator.IsMove(move))
+        throw new LinkError('notAMove', move);
   }
 
-  linkTo(frame) {
-    const moves = [...this.moves].filter(([at]) => at < frame).map(([at, move]) => `/${secondsOf(at)}:${move}`);
+  /** The last frame in which the link expects the story to propose a move, or -1. */
+  get lastProposal() {
+    return Math.max(-1, ...[...this.moves].filter(([, move]) => move === 'next').map(([at]) => at));
+  }
+
+  /** Returns the link that opens at a frame. It has the moves before another frame, by default the same. */
+  linkTo(frame, movesEnd = frame) {
+    const moves = [...this.moves].filter(([at]) => at < movesEnd).map(([at, move]) => `/${secondsOf(at)}:${move}`);
     return `#${this.story}${moves.join('')}@${secondsOf(frame)}`;
   }
 
@@ -55,15 +84,24 @@ export class Timeline {
 
   #simulateTo(frame) {
     const deadline = performance.now() + SLICE_MS;
-    while (this.#simulated !== frame && performance.now() < deadline) {
+    while (this.#simulated !== frame && (this.#simulated === null || performance.now() < deadline)) {
       if (this.#simulated === null || this.#simulated > frame) {
         this.#simulator.Open(this.story);
         this.#simulated = 0;
       } else {
-        this.#simulator.Advance(this.moves.get(this.#simulated++) ?? null);
+        this.#advance();
       }
       this.frames[this.#simulated] ??= JSON.parse(this.#simulator.Read());
     }
+    this.progress = this.#simulated === frame ? null : this.#simulated / frame;
     return this.#simulated === frame;
+  }
+
+  #advance() {
+    const move = this.moves.get(this.#simulated) ?? null;
+    if (move === 'next' && !this.frames[this.#simulated].guide.proposal)
+      throw new LinkError('noProposal', secondsOf(this.#simulated));
+    this.#simulator.Advance(move);
+    this.#simulated++;
   }
 }

@@ -92,6 +92,14 @@ internal sealed class LockHistory : IEventTarget
         }
     }
 
+    /// <summary>Ends the checks that assume bounded clock drift, after an added fault has taken a clock beyond that bound.</summary>
+    public void LeaveDriftBound()
+    {
+        Exclusion.IsWithinBound = false;
+        foreach (var resource in _resources.Values)
+            resource.StaleMaster.Reported = null;
+    }
+
     /// <summary>Forgets the locks of a program whose process has exited.</summary>
     public void ProgramEnded(string who)
     {

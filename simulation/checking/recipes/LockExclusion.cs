@@ -22,6 +22,9 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
     private readonly SortedSet<string> _revoked = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _overlapping = new(StringComparer.Ordinal);
 
+    /// <summary>Whether all clocks have stayed within the drift that clients assume.</summary>
+    public bool IsWithinBound { get; set; } = isWithinBound;
+
     /// <summary>The number of pairs of conflicting holders that held the same lock at the same time.</summary>
     public int Overlaps => _overlapping.Count;
 
@@ -37,7 +40,7 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
         if (_revoked.Contains(held.Znode))
             return;
         if (held.Sharing == LockSharing.Exclusive && _newest.TryGetValue(held.Queue, out var newest)
-            && held.Token <= newest.Token && isWithinBound)
+            && held.Token <= newest.Token && IsWithinBound)
             Report($"At {now()}, {held} acquired the lock after {newest}, which is later in the queue.");
         if (held.Sharing == LockSharing.Exclusive)
             _newest[held.Queue] = held;
@@ -79,7 +82,7 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
     private void Overlap(HeldLock one, string text, string other = "")
     {
         _overlapping.Add(one.Znode + other);
-        if (isWithinBound)
+        if (IsWithinBound)
             Report(text);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class LiveWorld
     /// <summary>The duration for a fault that lasts until you end it, or until the storm ends.</summary>
     public static readonly TimeSpan UntilEnded = TimeSpan.FromHours(1);
 
-    private WorldObserver _observer;
+    private readonly WorldObserver _observer;
 
     /// <summary>
     /// Starts the simulation and runs its warm-up. The scenario's storm duration is ignored: the storm lasts until <c>Finish</c>.
@@ -44,13 +44,10 @@ internal sealed class LiveWorld
     {
         if (!RunToIdleMillisecond())
             return;
-        var (now, wasWithinBound) = (Now, World.Scenario.IsWithinBound);
-        World.AddFaults([fault with { At = now }]);
-        // If the new fault takes a clock beyond the drift bound, replay the run from the beginning. Some checkers are valid only within
-        // that bound, and a world chooses its checkers when it starts.
-        if (World.Scenario.IsWithinBound != wasWithinBound)
-            _observer = WarmUp(World.Scenario);
-        RunUntil(now);
+        World.AddFaults([fault with { At = Now }]);
+        if (!World.Scenario.IsWithinBound)
+            World.LockHistory.LeaveDriftBound();
+        RunUntil(Now);
     }
 
     /// <summary>

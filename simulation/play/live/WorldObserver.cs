@@ -63,7 +63,9 @@ internal sealed class WorldObserver
         }
         var client = (ActorComputer)computer;
         var status = client.Status ?? new(Activity.Working);
-        return new(node, World.Scenario.Clients[node - World.Members.Length].Workload, stopped ?? status.Activity, cutFrom)
+        var reachesNoInstance = status is { Activity: Activity.Working } and ({ Instances: [] } or { Calls: [.., { IsAnswered: false }] });
+        var activity = reachesNoInstance ? Activity.Stalled : status.Activity;
+        return new(node, World.Scenario.Clients[node - World.Members.Length].Workload, stopped ?? activity, cutFrom)
         {
             Server = (client.Server ?? client.Witness?.Server)?.Node,
             IsWitnessClosing = client.Witness?.Server is not null,

@@ -51,6 +51,21 @@ internal sealed class Playthrough
         Snapshot, new(_state, _stepsDone, Step?.Name, Proposal, _subjects),
         [.. Enumerable.Range(0, _rules.NodeCount).Select(_rules.MovesOf)], _rules.SplitOff);
 
+    /// <summary>Returns whether the text is a move in this story. "next" always counts as one.</summary>
+    public bool IsMove(string text)
+    {
+        try
+        {
+            if (text != Proposed)
+                Move.Parse(text, _rules.NodeCount);
+            return true;
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Goes to the next frame.</summary>
     /// <param name="move">The text of a move to make first, "next" for the proposed move, or null.</param>
     /// <exception cref="FormatException">The text is not a move in this story.</exception>

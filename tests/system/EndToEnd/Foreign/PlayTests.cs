@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Text.RegularExpressions;
 using Quorate.Tests.Simulation.Stories;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
@@ -9,7 +10,7 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 /// </summary>
 [Collection("builds")]
 [Slow]
-public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IAsyncLifetime
+public sealed partial class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IAsyncLifetime
 {
     private const int Laptop = 1280, Phone = 375, Height = 780;
 
@@ -128,11 +129,15 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     [Theory]
     [InlineData("#<img src=x>", "'<img src=x>' is not a story")]
     [InlineData("#turns/0:next/0.1:next@1", "proposes no move")]
+    [InlineData("#turns/1:kill-7", "'kill-7' is not a move")]
+    [InlineData("#turns%", "'turns%' is not a story")]
     [InlineData("#turns@1e9", "not a time from 0 to 600 s")]
     public async Task An_invalid_story_link_shows_an_HTML_escaped_error_message(string link, string message)
     {
         await Navigate(link);
         Assert.Contains(message, await Text("#sentence"), StringComparison.Ordinal);
+        await Use("#language");
+        Assert.DoesNotMatch("[a-z]", Regex.Replace(await Text("#sentence"), "“.*”", ""));
     }
 
     [Fact]
@@ -187,9 +192,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     {
         await Evaluate("(document.querySelector('#play').click(), scrollTo(0, 0))");
         await Idle();
-        var picture = await _browser.Screenshot(Cancel);
-        var folder = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "screenshots"));
-        await File.WriteAllBytesAsync(Path.Combine(folder.FullName, name + ".png"), picture, Cancel);
+        var picture = await _browser.Screenshot(name, Cancel);
         Assert.Equal(isDark ? "dark" : "light", await _browser.Await($$"""
             createImageBitmap(new Blob([Uint8Array.from(atob('{{Convert.ToBase64String(picture)}}'), c => c.charCodeAt())])).then(image => {
                 const pen = new OffscreenCanvas(image.width, image.height).getContext('2d');

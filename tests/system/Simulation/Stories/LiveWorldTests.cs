@@ -57,6 +57,20 @@ public sealed class LiveWorldTests
     }
 
     [Fact]
+    public void A_slow_clock_allows_two_holders_in_a_live_world_as_it_does_in_a_replay()
+    {
+        var world = Start("client 1 workload=job session=4s think=100ms\nclient 2 workload=job session=4s think=100ms");
+        var holder = world.Snapshot().Machines.Single(static machine => machine.Activity == Activity.Holding).Node - Client + 1;
+        world.Begin(Fault($"rate c{holder} for 3600s -600000ppm"));
+        world.Begin(Fault($"cut c{holder} | others for 3600s"));
+        world.RunUntil(TimeSpan.FromSeconds(15));
+        var outcome = world.Finish();
+        Assert.Null(outcome.Violation);
+        Assert.NotEqual(0, outcome.LeaseOverlaps);
+        Assert.Equal(outcome.Digest, Outcome.Of(outcome.Scenario).Digest);
+    }
+
+    [Fact]
     public void A_violation_halts_a_live_world_appears_in_its_snapshot_and_recurs_on_replay()
     {
         // Provoke a violation: an operator expires a session whose client is alive.
