@@ -39,10 +39,11 @@ function open() {
   try {
     timeline = new Timeline(simulator, location.hash);
     direction = timeline.linkedFrame === null ? 1 : 0;
-    seek(timeline.linkedFrame ?? 0);
-    // Only the simulation shows whether the link's moves are possible. Find out before the story plays.
-    const arrive = task;
-    task = () => arrive() && timeline.compute(Math.min(LAST_FRAME, timeline.lastProposal + 1));
+    begin(() => {
+      if (timeline.check())
+        seek(timeline.linkedFrame ?? 0);
+      return false;   // the seek takes the place of this task
+    });
   } catch (error) {
     fail('badLink', error);
   }

@@ -4,6 +4,10 @@ export const FRAME_MS = 100;
 export const LAST_FRAME = 6000;
 
 const SLICE_MS = 40;
+
+/** In another version of Quorate a step can take longer. A link waits this many frames for the story to propose its move. */
+const PATIENCE_FRAMES = 40;
+
 const secondsOf = frame => frame * FRAME_MS / 1000;
 
 /** A fault in a link. The key names the text that explains it. */
@@ -33,6 +37,7 @@ export class Timeline {
   frames = [];
   progress = null;     // how far the last time slice has got, from 0 to 1; null if it has reached its frame
   #simulator;
+  #waited = 0;         // the frames for which the link's next move has been postponed
   #simulated = null;   // the frame at which the simulator stands; null if it must start again
 
   constructor(simulator, link) {
@@ -50,9 +55,10 @@ export class Timeline {
         throw new LinkError('notAMove', move);
   }
 
-  /** The last frame in which the link expects the story to propose a move, or -1. */
-  get lastProposal() {
-    return Math.max(-1, ...[...this.moves].filter(([, move]) => move === 'next').map(([at]) => at));
+  /** Simulates for one time slice, to see whether the story proposes the moves that the link expects. Returns whether that is done. */
+  check() {
+    const end = () => Math.max(0, ...[...this.moves].filter(([at, move]) => move === 'next' && at < LAST_FRAME).map(([at]) => at + 1));
+    return this.compute(end()) && end() < this.frames.length;
   }
 
   /** Returns the link that opens at a frame. It has the moves before another frame, by default the same. */
@@ -98,10 +104,21 @@ export class Timeline {
   }
 
   #advance() {
-    const move = this.moves.get(this.#simulated) ?? null;
-    if (move === 'next' && !this.frames[this.#simulated].guide.proposal)
-      throw new LinkError('noProposal', secondsOf(this.#simulated));
-    this.#simulator.Advance(move);
+    const now = this.#simulated;
+    if (this.moves.get(now) === 'next' && !this.frames[now].guide.proposal)
+      this.#postponeFrom(now);
+    else
+      this.#waited = 0;
+    this.#simulator.Advance(this.moves.get(now) ?? null);
     this.#simulated++;
+  }
+
+  /** Moves the rest of the link one frame later. */
+  #postponeFrom(frame) {
+    if (this.#waited++ === PATIENCE_FRAMES)
+      throw new LinkError('noProposal', secondsOf(frame - PATIENCE_FRAMES));
+    this.moves = new Map([...this.moves].map(([at, move]) => [at < frame ? at : at + 1, move]).filter(([at]) => at <= LAST_FRAME));
+    if (this.linkedFrame !== null && this.linkedFrame >= frame)
+      this.linkedFrame++;
   }
 }

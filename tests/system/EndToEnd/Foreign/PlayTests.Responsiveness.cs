@@ -62,13 +62,20 @@ public sealed partial class PlayTests
 
     [Theory]
     [InlineData("#leader/1:next/9.5:ki")]
-    [InlineData("#leader/1:next/3:next")]
+    [InlineData("#leader/1:next/1.5:next")]
     public async Task A_link_with_a_bad_move_fails_before_its_story_plays_and_leaves_the_tabs_working(string link)
     {
         await Navigate(link);
         Assert.Equal("Failed", await Evaluate("document.body.dataset.state"));
         await Use("nav a[href$=leader]");
         await _browser.Until("document.body.dataset.state === 'Proposing'", Cancel);
+    }
+
+    [Fact]
+    public async Task A_link_from_a_version_in_which_a_step_was_shorter_waits_for_the_step()
+    {
+        await Navigate("#services/0:next/4.9:next@5");
+        Assert.Contains("cut off", await Text("#node5"), StringComparison.Ordinal);
     }
 
     [Theory]
