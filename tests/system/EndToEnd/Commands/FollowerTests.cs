@@ -84,25 +84,27 @@ public sealed class FollowerTests : IAsyncDisposable
     [Fact(Timeout = 300_000)]
     public async Task The_first_write_retires_ZooKeepers_files_in_both_directories_so_that_they_cannot_be_imported_again()
     {
+        var cancel = TestContext.Current.CancellationToken;
         var logs = Directory.CreateDirectory(Path.Combine(_member.Folder, "logs", "version-2")).Parent!.FullName;
         File.Move(InData("version-2/log.1"), Path.Combine(logs, "version-2", "log.1"));
         Directory.CreateDirectory(InData("version-2.imported"));
         _member.Configure("dataLogDir", logs);
-        Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", _member.Config, "--no-wait")).Code);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "import", _member.Config, "--no-wait")).Code);
         await WriteAndStop();
 
         Assert.True(File.Exists(InData("version-2")) && File.Exists(Path.Combine(logs, "version-2")));
         Assert.Equal(Vectors.Bytes("snapshot.0"), File.ReadAllBytes(InData("version-2.imported-2/snapshot.0")));
         Assert.Equal(Vectors.Bytes("log.1"), File.ReadAllBytes(Path.Combine(logs, "version-2.imported", "log.1")));
         File.Delete(InData("quorate.taken-over"));
-        Vectors.Says("has already replaced ZooKeeper", (await QuorateProcess.Run(Cancel, "import", "--follow", _member.Config)).Errors);
+        Vectors.Says("has already replaced ZooKeeper", (await QuorateProcess.Run(cancel, "import", "--follow", _member.Config)).Errors);
     }
 
     [Fact(Timeout = 300_000)]
     public async Task The_source_of_an_import_into_another_directory_is_not_retired_even_if_it_holds_the_journal()
     {
+        var cancel = TestContext.Current.CancellationToken;
         var target = Path.Combine(_member.Folder, "new");
-        Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", _member.Config, "--to", target, "--no-wait")).Code);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "import", _member.Config, "--to", target, "--no-wait")).Code);
         var source = _member.Data;
         _member.Configure("dataLogDir", source);
         _member.Configure("dataDir", target);
@@ -113,22 +115,24 @@ public sealed class FollowerTests : IAsyncDisposable
     [Fact(Timeout = 300_000)]
     public async Task Status_reports_ZooKeeper_files_that_cannot_be_retired_until_they_are_moved_away()
     {
+        var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless(OperatingSystem.IsLinux(), "status needs a Unix socket");
-        Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", _member.Config, "--no-wait")).Code);
-        await _member.Start(Cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "import", _member.Config, "--no-wait")).Code);
+        await _member.Start(cancel);
         File.WriteAllBytes(InData("version-2/log.17"), new LogFile().SetData(0x17, "/", "later", 1).Bytes());
         using (var session = new RawSession(_member.Port, 60_000))
             session.Create("/of-quorate");
         for (var status = ""; !status.Contains("zookeeper-not-retired", StringComparison.Ordinal);)
-            status = (await QuorateProcess.Run(Cancel, "status", _member.Config)).Output;
+            status = (await QuorateProcess.Run(cancel, "status", _member.Config)).Output;
         Directory.Move(InData("version-2"), Path.Combine(_member.Folder, "moved"));
         while (!File.Exists(InData("version-2")))
-            await Task.Delay(20, Cancel);
+            await Task.Delay(20, cancel);
     }
 
     [Fact(Timeout = 300_000)]
     public async Task The_dry_run_and_the_importer_fail_if_the_journal_does_not_fit()
     {
+        var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "mounting a small volume needs root on Linux");
         var quorate = string.Join(' ', QuorateProcess.Words);
         var script = $"""
@@ -140,7 +144,7 @@ public sealed class FollowerTests : IAsyncDisposable
             done
             echo {Script.Verdict}
             """;
-        await Script.RunToVerdict(new("unshare", ["-m", "bash", "-exc", script]) { WorkingDirectory = _member.Folder }, Cancel);
+        await Script.RunToVerdict(new("unshare", ["-m", "bash", "-exc", script]) { WorkingDirectory = _member.Folder }, cancel);
     }
 
     [Theory(Timeout = 300_000)]
