@@ -73,7 +73,7 @@ internal sealed partial class Contender
         _ownName = _twinName = null;
     }
 
-    /// <summary>Handles the deletion of a waiting contender's twin by another client. Without it, the lock would not exclude kazoo.</summary>
+    /// <summary>Joins again because another client has deleted the twin, without which kazoo would not wait.</summary>
     private void TwinGone(RecipeEffects effects)
     {
         var remaining = _ownName;

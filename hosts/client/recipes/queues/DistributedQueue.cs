@@ -68,7 +68,8 @@ public sealed class DistributedQueue
     {
         if (await TryDequeue(session, cancellationToken).ConfigureAwait(IsSimulated) is { } first)
             return first;
-        var turn = await session.Lock(_line, new() { Layout = LeaseLayout.Curator }).AcquireAsync(cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
+        var line = session.Lock(_line, new() { Layout = LeaseLayout.Curator });
+        var turn = await line.AcquireAsync(cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
         await using var disposingTurn = turn.ConfigureAwait(IsSimulated);
         using var watches = new WatchScope();
         while (true)

@@ -26,7 +26,7 @@ internal sealed partial class QueueConsumer
 
         public CancellationToken CancellationToken => cancellationToken;
 
-        /// <summary>Completes with true when another call has served this one, and with false when this one has become the oldest.</summary>
+        /// <summary>Completes with true when another call has served this one, or with false when it becomes the oldest.</summary>
         public TaskCompletionSource<bool> IsServed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public byte[]? Item { get; set; }

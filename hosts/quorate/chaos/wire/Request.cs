@@ -8,8 +8,8 @@ namespace Quorate.Cli.Chaos;
 internal sealed record Request(int Xid, OpCode Op, IReadOnlyList<PathOperation> Operations, IReadOnlyList<PathWatch> Watches)
 {
     /// <summary>
-    /// The type in the frame. It differs from <see cref="Op"/> for a multi that creates or deletes a lock's znode and its twin, which counts
-    /// as one create or delete.
+    /// The type in the frame. It differs from <see cref="Op"/> for a multi that creates or deletes a lock's znode and its twin, which
+    /// counts as one create or delete.
     /// </summary>
     public OpCode WireOp { get; init; } = Op;
 
