@@ -22,7 +22,8 @@ internal static class EnsembleRules
         List<Problem?> problems = [.. members.Select(static member => member.Obstacle)];
         problems.Add(joinObstacle is null ? OwnProblem(status) : ProblemKinds.CannotJoin.At(status.Id, joinObstacle));
         problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Check(member, status)));
-        if (status is { FailuresSurvived: null, Restraint: not Restraint.FormerStandalone } && problems.TrueForAll(static problem => problem is null))
+        var lacksLeader = status is { FailuresSurvived: null, Restraint: not Restraint.FormerStandalone };
+        if (lacksLeader && problems.TrueForAll(static problem => problem is null))
             problems.Add(NoLeader());
         problems.AddRange(LinkRules.Check(status.Members));
 
