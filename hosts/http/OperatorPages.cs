@@ -145,7 +145,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         {
             try
             {
-                if (server.Queries is { } kernel && await kernel.TryScan(scan, afterPortion, gone))
+                if (server.Queries is { } kernel && await kernel.TryScan(scan, isOfOperator: false, afterPortion, gone))
                     return result();
                 return await Ask(state => IfServed(state, static _ => Unavailable("The listing was interrupted. Try again.")), Without);
             }

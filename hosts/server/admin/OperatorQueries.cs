@@ -91,7 +91,7 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
 
     private async Task Run(IScan scan)
     {
-        if (!await queries.TryScan(scan, afterPortion: null, CancellationToken.None))
+        if (!await queries.TryScan(scan, isOfOperator: true, afterPortion: null, CancellationToken.None))
             throw new InvalidOperationException("It is not currently serving clients. Run quorate status to see why.");
     }
 

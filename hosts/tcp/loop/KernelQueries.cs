@@ -46,13 +46,14 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
 
     /// <summary>Runs a scan of the server's state incrementally, one portion per query, so that clients are served in between.</summary>
     /// <param name="scan">The scan.</param>
+    /// <param name="isOfOperator">Whether the caller has come through the control socket, and so needs no identity.</param>
     /// <param name="afterPortion">An optional callback that runs after each portion, off the kernel thread.</param>
     /// <param name="cancel">Ends the scan.</param>
     /// <returns>
     /// False if the scan was cancelled, the server's tree is not available, or a snapshot replaced the tree during the scan.
     /// </returns>
     /// <exception cref="ServerEndedException">The server has ended.</exception>
-    public async Task<bool> TryScan(IScan scan, Action? afterPortion, CancellationToken cancel)
+    public async Task<bool> TryScan(IScan scan, bool isOfOperator, Action? afterPortion, CancellationToken cancel)
     {
         // A weak reference lets a replaced tree be collected. The old and the new tree may not both fit in memory.
         WeakReference<Tree>? scanned = null;
@@ -67,7 +68,8 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
 
         bool TryAdvance(Server server)
         {
-            if (!server.ShowsTree || server.HasReleasedState)
+            var isShown = isOfOperator ? server is { ServesReads: true, IsJoiner: false } : server.ShowsTree;
+            if (!isShown || server.HasReleasedState)
                 return false;
             scanned ??= new(server.Machine.Tree);
             if (!scanned.TryGetTarget(out var tree) || tree != server.Machine.Tree)

@@ -34,12 +34,15 @@ public sealed class WaysInTests : IDisposable
 
     [Theory]
     [InlineData("open", "*"), InlineData("open", "ruok"), InlineData("closed", "*"), InlineData("enforced", "*"), InlineData("tls", "*")]
-    [InlineData("open", "")]
+    [InlineData("open", ""), InlineData("closed earlier", "*")]
     public async Task An_unauthenticated_client_sees_exactly_what_the_entry_points_table_lists(string kind, string whitelist)
     {
         await StoreZnodes();
+        if (kind is "closed earlier")
+            await (await Start("closed", whitelist)).DisposeAsync();
         await using var server = await Start(kind, whitelist);
         using var bystander = await Connect(server, kind);
+        Assert.NotNull(await server.Server.Operators!.RankSessions(default, count: 1, search: ""));   // the operator sees everything
         // A set-aside directory makes the status report a problem that includes the data directory's path, which must not leak.
         Directory.CreateDirectory(_folder["data/set-aside"]);
         _folder.Write("data/set-aside/superblock", "");
