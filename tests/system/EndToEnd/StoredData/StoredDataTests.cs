@@ -33,7 +33,7 @@ public sealed class StoredDataTests : IDisposable
         await Unpack(format);
         await using var server = Standalone();
         Copy(_set["standalone"], server.Data);
-        await server.Start(Cancel);
+        await server.Start(TestContext.Current.CancellationToken);
         await AssertServes("standalone", server);
     }
 
@@ -44,7 +44,7 @@ public sealed class StoredDataTests : IDisposable
         await using var trio = Trio.OfQuorate([Trio.KeepsLeader, .. Settings]);
         foreach (var (index, member) in trio.Members.Index())
             Copy(_set[$"member-{index + 1}"], member.Data);
-        await trio.Start(Cancel);
+        await trio.Start(TestContext.Current.CancellationToken);
         await AssertServes("cluster", [.. trio.Members]);
     }
 
@@ -54,7 +54,7 @@ public sealed class StoredDataTests : IDisposable
         await Unpack(format);
         await using var server = Standalone();
         await Run("restore", _set["backup"], "--to", server.Data, "--keep-sessions", "--no-wait");
-        await server.Start(Cancel);
+        await server.Start(TestContext.Current.CancellationToken);
         await AssertServes("standalone", server);
     }
 
@@ -65,7 +65,7 @@ public sealed class StoredDataTests : IDisposable
         await using var server = Standalone();
         await Write("standalone", () => server.Start(Cancel), server);
         Copy(server.Data, _set["standalone"]);
-        await server.Start(Cancel);
+        await server.Start(TestContext.Current.CancellationToken);
         await Run("snapshot", server.Data, "--to", _set["backup"]);
 
         await using var trio = Trio.OfQuorate(Settings);
