@@ -81,8 +81,8 @@ internal static class JobCommands
     }
 
     /// <summary>
-    /// Acquires the lock or leadership, and runs the program while holding it. If it is lost, the program is stopped. A holder that restarts
-    /// repeats this until the program exits on its own.
+    /// Acquires the lock or leadership, and runs the program while holding it. If it is lost, the program is stopped. A holder that
+    /// restarts repeats this until the program exits on its own.
     /// </summary>
     private sealed class Holder(JobOptions options, ParseResult parsed, SignalRelay signals, string path, Acquire acquire)
     {

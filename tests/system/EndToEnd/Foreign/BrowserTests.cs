@@ -36,7 +36,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         var cancel = TestContext.Current.CancellationToken;
         await using var held = await _client!.Lock("/printer").AcquireAsync(cancellationToken: cancel);
         var waiting = _client.Lock("/printer").AcquireAsync(cancellationToken: cancel).AsTask();
-        while ((await _client.GetChildrenAsync("/printer", cancel)).Names.Count < 2)
+        while ((await _client.GetChildrenAsync("/printer", cancel)).Names.Count < 4)
             await Task.Delay(10, cancel);
         var locks = await Text("#/locks");
         Assert.Matches($@"/printer lock .*holds \S+, process {Environment.ProcessId} {held.FencingToken} .*waits, 1 ", locks);
