@@ -18,6 +18,7 @@ public sealed class SqlFence
 
     // The script checks for the table and takes an advisory lock, because CREATE TABLE IF NOT EXISTS alone fails if two sessions run it
     // concurrently, or if the user may not create tables.
+    // A session that is sending a result is not idle, so the guard also sets tcp_user_timeout, which exists since PostgreSQL 12.
     private SqlFence(int idleMilliseconds) => (_isPostgreSql, CreateTableSql, GuardSql) = (
         true,
         """
@@ -33,12 +34,15 @@ public sealed class SqlFence
         ON CONFLICT (resource) DO UPDATE SET token = GREATEST(quorate_fences.token, excluded.token)
         RETURNING token, CASE WHEN {idleMilliseconds} > 0
             AND current_setting('idle_in_transaction_session_timeout')::interval NOT BETWEEN '1 ms' AND '{idleMilliseconds} ms'
-            THEN set_config('idle_in_transaction_session_timeout', '{idleMilliseconds}', true) END;
+            THEN set_config('idle_in_transaction_session_timeout', '{idleMilliseconds}', true) END,
+            CASE WHEN {idleMilliseconds} > 0 AND current_setting('tcp_user_timeout', true)::int NOT BETWEEN 1 AND {idleMilliseconds}
+            THEN set_config('tcp_user_timeout', '{idleMilliseconds}', true) END;
         """);
 
     /// <summary>
-    /// Gets the guard for PostgreSQL 9.6 or later. The database aborts a guarded transaction that is idle for 10 seconds, so that a paused
-    /// leader does not block its successor. Use <see cref="WithIdleTimeout"/> to change this timeout.
+    /// Gets the guard for PostgreSQL 9.6 or later. The database aborts a guarded transaction that is idle for 10 seconds, or whose
+    /// client stops reading a large result for that long, so that a paused leader does not block its successor. Use
+    /// <see cref="WithIdleTimeout"/> to change this timeout.
     /// </summary>
     public static SqlFence PostgreSql { get; } = new(idleMilliseconds: 10_000);
 
@@ -81,7 +85,7 @@ public sealed class SqlFence
     public string GuardSql { get; }
 
     /// <summary>
-    /// Returns a guard with a different idle timeout between statements in a guarded transaction. A shorter timeout set on the connection
+    /// Returns a guard with a different timeout for an idle or stalled client in a guarded transaction. A shorter one set on the connection
     /// still applies. SQL Server and SQLite have no such timeout, so their guards are returned unchanged.
     /// </summary>
     /// <param name="timeout">

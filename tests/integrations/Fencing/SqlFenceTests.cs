@@ -66,28 +66,48 @@ public sealed class SqlFenceTests(Databases databases)
         Assert.Equal(["new"], await database.Entries());
     }
 
+    [Fact]
+    public async Task A_leader_that_stops_reading_a_large_result_does_not_block_its_successor()
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        await using var connection = await database.Open();
+        await connection.BeginTransactionAsync(Cancel);
+        // Only the TCP timeout may end the transaction.
+        await using var command = new NpgsqlCommand(
+            $"{database.Fence.WithIdleTimeout(TimeSpan.FromSeconds(1)).GuardSql} SET LOCAL idle_in_transaction_session_timeout = 0; "
+            + "SELECT repeat('x', 1000) FROM generate_series(1, 100000)", (NpgsqlConnection)connection);
+        command.Parameters.AddWithValue("resource", "ledger");
+        command.Parameters.AddWithValue("token", Old);
+        var rows = await command.ExecuteReaderAsync(Cancel);
+        await database.Write(New, "new");
+        await Assert.ThrowsAnyAsync<NpgsqlException>(rows.CloseAsync);
+    }
+
+    [Fact]
+    public async Task Terminating_the_backend_frees_the_row_of_a_leader_that_is_paused_in_COPY()
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        await using var connection = (NpgsqlConnection)await database.Open();
+        var paused = await connection.BeginTransactionAsync(Cancel);
+        await database.Fence.GuardAsync(paused, "ledger", Old, Cancel);
+        var import = await connection.BeginBinaryImportAsync("COPY ledger FROM STDIN (FORMAT BINARY)", Cancel);
+        var successor = database.Write(New, "new");
+        await database.AssertWaits(successor);
+        await database.Query($"SELECT pg_terminate_backend({connection.ProcessID})");
+        await successor;
+        await Assert.ThrowsAnyAsync<NpgsqlException>(() => import.CompleteAsync(Cancel).AsTask());
+    }
+
+    [Theory]
+    [InlineData("0", null, "10000"), InlineData("60000", null, "10000"), InlineData("9000", null, "9000"), InlineData("0", -1, "0")]
+    public Task GuardAsync_sets_a_TCP_timeout_for_its_transaction_only(string ofConnection, int? milliseconds, string expected) =>
+        AssertSetInTransaction("tcp_user_timeout", ofConnection, milliseconds, expected);
+
     [Theory]
     [InlineData("0", null, "10s"), InlineData("1h", null, "10s"), InlineData("9s", null, "9s")]
     [InlineData("0", 120_000, "2min"), InlineData("0", -1, "0"), InlineData("1h", -1, "1h")]
-    public async Task GuardAsync_sets_an_idle_timeout_for_its_transaction_only(string ofConnection, int? milliseconds, string expected)
-    {
-        var database = await databases.Create(Databases.PostgreSql);
-        var fence = milliseconds is { } limit ? database.Fence.WithIdleTimeout(TimeSpan.FromMilliseconds(limit)) : database.Fence;
-        await using var connection = await database.Open();
-        await using var command = connection.CreateCommand();
-        command.CommandText = $"SET idle_in_transaction_session_timeout = '{ofConnection}'";
-        await command.ExecuteNonQueryAsync(Cancel);
-        command.CommandText = "SHOW idle_in_transaction_session_timeout";
-        // Cover both paths: GuardAsync inserts the token row in the first round, and updates it in the second.
-        for (var round = 0; round < 2; round++)
-        {
-            await using var transaction = await connection.BeginTransactionAsync(Cancel);
-            await fence.GuardAsync(transaction, "ledger", New, Cancel);
-            Assert.Equal(expected, await command.ExecuteScalarAsync(Cancel));
-            await transaction.CommitAsync(Cancel);
-            Assert.Equal(ofConnection, await command.ExecuteScalarAsync(Cancel));
-        }
-    }
+    public Task GuardAsync_sets_an_idle_timeout_for_its_transaction_only(string ofConnection, int? milliseconds, string expected) =>
+        AssertSetInTransaction("idle_in_transaction_session_timeout", ofConnection, milliseconds, expected);
 
     [Fact]
     public async Task CreateTableAsync_succeeds_when_another_connection_creates_the_table_concurrently()
@@ -113,6 +133,26 @@ public sealed class SqlFenceTests(Databases databases)
             var script = (TSqlScript)new TSql110Parser(initialQuotedIdentifiers: true).Parse(new StringReader(sql), out var errors);
             Assert.Empty(errors.Select(static error => error.Message));
             return Assert.Single(Assert.Single(script.Batches).Statements);
+        }
+    }
+
+    private async Task AssertSetInTransaction(string setting, string ofConnection, int? milliseconds, string expected)
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        var fence = milliseconds is { } limit ? database.Fence.WithIdleTimeout(TimeSpan.FromMilliseconds(limit)) : database.Fence;
+        await using var connection = await database.Open();
+        await using var command = connection.CreateCommand();
+        command.CommandText = $"SET {setting} = '{ofConnection}'";
+        await command.ExecuteNonQueryAsync(Cancel);
+        command.CommandText = $"SHOW {setting}";
+        // Cover both paths: GuardAsync inserts the token row in the first round, and updates it in the second.
+        for (var round = 0; round < 2; round++)
+        {
+            await using var transaction = await connection.BeginTransactionAsync(Cancel);
+            await fence.GuardAsync(transaction, "ledger", New, Cancel);
+            Assert.Equal(expected, await command.ExecuteScalarAsync(Cancel));
+            await transaction.CommitAsync(Cancel);
+            Assert.Equal(ofConnection, await command.ExecuteScalarAsync(Cancel));
         }
     }
 

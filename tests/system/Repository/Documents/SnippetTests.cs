@@ -67,11 +67,12 @@ public sealed partial class SnippetTests
     }
 
     [Fact]
-    public async Task The_EF_Core_example_loses_no_payment_with_two_callers()
+    public async Task The_EF_Core_example_counts_each_payment_once_with_two_callers_and_retries()
     {
         const string TwoCallers = """
             builder.Services.AddDbContextFactory<BillingContext>(options => options
-                .UseSqlite("Data Source=billing.db").AddInterceptors(new FencingInterceptor(SqlFence.Sqlite)));
+                .UseSqlite("Data Source=billing.db", sqlite => sqlite.ExecutionStrategy(needs => new Retries(needs)))
+                .AddInterceptors(new FencingInterceptor(SqlFence.Sqlite), new LosesReplies()));
             var factory = builder.Build().Services.GetRequiredService<IDbContextFactory<BillingContext>>();
             var unfenced = new BillingContext(new DbContextOptionsBuilder<BillingContext>().UseSqlite("Data Source=billing.db").Options);
             unfenced.Database.EnsureCreated();
@@ -88,11 +89,29 @@ public sealed partial class SnippetTests
                     await new Payments(caller, factory).Pay(7, 1);
             }
             """;
+        // Like EnableRetryOnFailure, which SQLite lacks. Every third commit succeeds but reports a failure.
+        const string Retries = """
+            class Retries(Microsoft.EntityFrameworkCore.Storage.ExecutionStrategyDependencies needs)
+                : Microsoft.EntityFrameworkCore.Storage.ExecutionStrategy(needs, 100, TimeSpan.Zero)
+            {
+                protected override bool ShouldRetryOn(Exception problem) => problem is TimeoutException;
+            }
+
+            class LosesReplies : Microsoft.EntityFrameworkCore.Diagnostics.DbTransactionInterceptor
+            {
+                private int _commits;
+
+                public override Task TransactionCommittedAsync(
+                    System.Data.Common.DbTransaction transaction, Microsoft.EntityFrameworkCore.Diagnostics.TransactionEndEventData data,
+                    CancellationToken cancel) => ++_commits % 3 == 0 ? throw new TimeoutException() : Task.CompletedTask;
+            }
+            """;
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder.Path, Cancel);
         var example = MarkdownFile.Of("hosts/docs/dotnet/fencing.md").Snippets
             .Single(static snippet => snippet.Contains("class Payments", StringComparison.Ordinal));
-        Assert.Contains("Paid 40", await SnippetProcess.Run(Snippet.Complete($"{TwoCallers}\n{example}"), server.Port, Cancel));
+        var program = Snippet.Complete($"{TwoCallers}\n{example}\n{Retries}");
+        Assert.Contains("Paid 40", await SnippetProcess.Run(program, server.Port, Cancel));
     }
 
     [Theory(Timeout = 300_000), MemberData(nameof(PackagePages))]
