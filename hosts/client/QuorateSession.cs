@@ -96,11 +96,13 @@ public sealed partial class QuorateSession
     {
         ArgumentNullException.ThrowIfNull(options);
         var client = new QuorateSession(options);
+        client._transport.AttemptBegins(client._servers);
         try
         {
             await client.Open(cancellationToken).ConfigureAwait(IsSimulated);
             client.WriteSessionFile();
             await client.ClosePredecessors(cancellationToken).ConfigureAwait(IsSimulated);
+            client._transport.AttemptEnded(client._servers, problem: null);
             return client;
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -108,8 +110,9 @@ public sealed partial class QuorateSession
             _ = client.DisposeAsync().AsTask();   // in the background: the caller no longer waits
             throw;
         }
-        catch
+        catch (Exception problem)
         {
+            client._transport.AttemptEnded(client._servers, problem);
             await client.DisposeAsync().ConfigureAwait(IsSimulated);
             throw;
         }

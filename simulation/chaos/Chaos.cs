@@ -46,17 +46,16 @@ public static class Chaos
         ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
         var (first, count) = OnlySeed() is { } only ? (only, 1) : (1UL, (ulong)seeds);
         var progress = new ProgressLines(name);
-        var sawAction = new OrderedDictionary<(string Requirement, string Resource), bool>();
+        var coverage = new ActionCoverage();
         for (var seed = first; seed - first < count; seed++)
         {
             var passed = Check(seed, world, name, twice: (seed - first) % TwiceEvery == 0, reads: seed == first);
             progress.Report(passed, $"{seed - first + 1} of {count} seeds have passed.");
-            foreach (var (requirement, saw) in passed.SawAction)
-                sawAction[requirement] = saw || sawAction.GetValueOrDefault(requirement);
+            coverage.Add(passed.SawAction);
         }
         // A single seed that is being reproduced may be a quiet one.
         if (OnlySeed() is null)
-            RequireActions(sawAction);
+            RequireActions(coverage);
     }
 
     /// <summary>Runs the world with a single seed.</summary>
@@ -111,13 +110,12 @@ public static class Chaos
         }
     }
 
-    private static void RequireActions(OrderedDictionary<(string Requirement, string Resource), bool> sawAction)
+    private static void RequireActions(ActionCoverage coverage)
     {
-        foreach (var ((requirement, resource), saw) in sawAction)
-            if (!saw)
-                throw new InvalidOperationException(
-                    $"{requirement} checked nothing: it saw no action with a fencing token on {resource} in any seed. Correct the name "
-                    + "of the resource or key, or make your code send its token. To check code without tokens, use Requirement.That.");
+        if (coverage.FindIdle() is var (requirement, resource))
+            throw new InvalidOperationException(
+                $"{requirement} checked nothing: it saw no action with a fencing token on {resource} in any seed. Correct the name "
+                + "of the resource or key, or make your code send its token. To check code without tokens, use Requirement.That.");
     }
 
     private static ulong? OnlySeed() => Environment.GetEnvironmentVariable(SeedVariable) switch

@@ -50,8 +50,8 @@ public class ChaosResource
     public Requirement NeverAcceptsOlder { get; }
 
     /// <summary>
-    /// Gets the liveness requirement that the resource has accepted at least one action during each fault-free (<c>CalmAsync</c>) period so
-    /// far. A run without such a period must still have at least one accepted action.
+    /// Gets the liveness requirement that the resource has accepted an action with a token during each fault-free (<c>CalmAsync</c>) period
+    /// so far. A run without such a period must still have at least one accepted action.
     /// </summary>
     public Requirement KeepsAdvancing { get; }
 
@@ -293,7 +293,16 @@ public class ChaosResource
     {
         foreach (var (from, to) in _run.Calms)
             if (!_acts.Any(act => act.Accepted && act.At >= from && act.At < to))
-                return $"No action on {Name} was accepted during the calm period from {from} to {to}.";
-        return _acts.Any(static act => act.Accepted) ? null : $"No action on {Name} was accepted during the run.";
+                return DescribeIdle($"the calm period from {from} to {to}");
+        return _acts.Any(static act => act.Accepted) ? null : DescribeIdle("the run");
+    }
+
+    private string DescribeIdle(string period)
+    {
+        var finding = $"No action on {Name} with a fencing token was accepted during {period}.";
+        var hasOnlyUnfencedActs = !_wasSentToken && _acts.Count == 0 && _selfAndParents.Any(static resource => resource.History.Count > 0);
+        return hasOnlyUnfencedActs
+            ? $"{finding} Actions without a token do not count. Guard your writes, or check their progress with Requirement.That."
+            : finding;
     }
 }

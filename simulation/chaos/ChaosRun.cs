@@ -16,8 +16,7 @@ internal sealed class ChaosRun : IEventTarget
     private static readonly TimeSpan InvariantInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How much more virtual time an application gets to start its .NET host after the test body has finished, before it is reported as
-    /// never starting.
+    /// How much more virtual time an application gets to start its .NET host, or to open a session, after the test body has finished.
     /// </summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
 
@@ -460,7 +459,8 @@ internal sealed class ChaosRun : IEventTarget
         if (HasExcusedShutdown)
             RepeatShutdown();
         AwaitStarts();
-        ReportUnconnected();
+        ReportUnknownServer();
+        AwaitSessions();
         AwaitFailedTasks();
         InspectPrograms();
         ReportEscape();
@@ -506,17 +506,38 @@ internal sealed class ChaosRun : IEventTarget
         }
     }
 
-    /// <summary>Reports a computer that dialed only servers that do not exist. It never leads, so it would pass trivially.</summary>
-    private void ReportUnconnected()
+    /// <summary>
+    /// Runs until each connection string that has failed for a mistake has opened a session on some computer. Another program may create a
+    /// missing chroot. Otherwise the application never leads, and would pass trivially.
+    /// </summary>
+    private void AwaitSessions()
     {
-        if (Computers.FirstOrDefault(static computer => computer is { UnknownServer: not null, HasDialedMember: false }) is not { } lost)
+        if (FindMistake() is null)
+            return;
+        RunUntil(Now + StartPatience, () => FindMistake() is null);
+        if (FindMistake() is { } mistake)
+            _world!.Checkers.Report("NeverConnects", mistake);
+
+        string? FindMistake() => (
+            from computer in Computers
+            from failed in computer.Attempts.Mistakes
+            where !Computers.Any(any => any.Attempts.Opened.Contains(failed.Key))
+            select $"{computer.Name} never opened a session. {failed.Value}").FirstOrDefault();
+    }
+
+    /// <summary>Reports a connection that names no member. Its recipes never run, so they would pass trivially.</summary>
+    private void ReportUnknownServer()
+    {
+        if (Computers.FirstOrDefault(static computer => computer.Attempts.UnknownServer is not null) is not { } lost)
             return;
         var remedy = lost.RunsApplication
             ? "Only the connection string named quorate points to the simulated cluster. For another name, call "
                 + "UseSetting(\"ConnectionStrings:NAME\", ensemble.ConnectionString)."
             : "Connect with computer.Options(ensemble), and keep its ConnectionString.";
         _world!.Checkers.Report(
-            "NeverConnects", $"{lost.Name} dialed only servers that do not exist in this world, such as {lost.UnknownServer}. {remedy}");
+            "NeverConnects",
+            $"A connection of {lost.Name} dialed only servers that do not exist in this world, such as {lost.Attempts.UnknownServer}. "
+            + remedy);
     }
 
     /// <summary>

@@ -72,6 +72,44 @@ public class DbContextTests
         }
     }
 
+    [Theory, InlineData(""), InlineData("1_Fences")]
+    public void A_migration_that_creates_the_token_table_is_carried_over(string without)
+    {
+        Run(world => Start<Fenced>(world, Add, Sell, without: without), "SELECT token FROM quorate_fences", "7");
+
+        static void Add(IServiceCollection services) => services.AddDbContext<Fenced>(static options =>
+            options.UseNpgsql("Host=sql").AddInterceptors(new FencingInterceptor(SqlFence.PostgreSql)));
+
+        static async Task Sell(Fenced hall)
+        {
+            using var scope = FencingScope.Begin("seats", 7);
+            hall.Add(new Seat());
+            await hall.SaveChangesAsync();
+        }
+    }
+
+    [Theory, InlineData("Npgsql", true), InlineData("Npgsql", false), InlineData("SqlClient", true)]
+    public void Code_that_opens_the_simulated_database_with_another_driver_is_told_to_use_SQLite(string driver, bool isLogged)
+    {
+        var found = Assert.Throws<ChaosException>(() => Run(Describe, "SELECT 1", "1"));
+        Assert.Contains("opens a SqliteConnection", found.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("ExpectException", found.Message, StringComparison.Ordinal);
+
+        void Describe(ChaosWorld world)
+        {
+            var database = world.SqlDatabase("hall");
+            world.Computer("a").RunApplication(_ => isLogged ? HostOf(Open).RunAsync() : Open(default));
+
+            async Task Open(CancellationToken cancel)
+            {
+                await using System.Data.Common.DbConnection connection = driver == "Npgsql"
+                    ? new Npgsql.NpgsqlConnection(database.ConnectionString)
+                    : new Microsoft.Data.SqlClient.SqlConnection(database.ConnectionString);
+                await connection.OpenAsync(cancel);
+            }
+        }
+    }
+
     [Theory, MemberData(nameof(RetryingNames))]
     public void UseDbContext_keeps_retry_and_timeout_options_and_treats_migrations_as_applied(string name) => Run(
         world => Start<Hall>(world, Retrying[name], static async hall =>
@@ -214,6 +252,17 @@ public class DbContextTests
     private sealed class IndexOfModel : Migration
     {
         protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.CreateIndex("b", "Seats", "Number", "old", true);
+    }
+
+    private sealed class Fenced(DbContextOptions options) : DbContext(options)
+    {
+        public DbSet<Seat> Seats => Set<Seat>();
+    }
+
+    [DbContext(typeof(Fenced)), Migration("1_Fences")]
+    private sealed class TokenTable : Migration
+    {
+        protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.Sql(SqlFence.PostgreSql.CreateTableSql);
     }
 
     private sealed class SelfConfigured(DbContextOptions options) : DbContext(options)

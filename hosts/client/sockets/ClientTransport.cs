@@ -49,6 +49,12 @@ public abstract class ClientTransport
     /// <summary>Queues a work item. The item must not run until this method has returned.</summary>
     internal virtual void Run(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
 
+    /// <summary>Reports an attempt to open a session. The chaos kit fails a run in which a connection can never have one.</summary>
+    internal virtual void AttemptBegins(ConnectionString servers) { }
+
+    /// <summary>Reports the outcome of such an attempt: null if the session is open.</summary>
+    internal virtual void AttemptEnded(ConnectionString servers, Exception? problem) { }
+
     /// <summary>Reports a lock or leadership that a client has acquired. The chaos kit describes it when a run fails.</summary>
     internal virtual void Acquired(LeaseKind kind, string path, ContenderHandle lease) { }
 }

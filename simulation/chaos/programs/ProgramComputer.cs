@@ -74,11 +74,7 @@ internal class ProgramComputer(
     /// <summary>The locks and leaderships that the programs have acquired, across restarts.</summary>
     public List<ProgramLease> Leases { get; } = [];
 
-    /// <summary>The last host that a program dialed and that is not a member, or null.</summary>
-    public string? UnknownServer { get; set; }
-
-    /// <summary>Whether a program has dialed a member, even if a fault kept it from connecting.</summary>
-    public bool HasDialedMember { get; private set; }
+    public ConnectionAttempts Attempts { get; } = new();
 
     /// <summary>The current reading of this machine's monotonic and wall clocks.</summary>
     public ClockReading Now => Clock.Read(World.Now);
@@ -151,7 +147,6 @@ internal class ProgramComputer(
 
     public ProgramLink Connect(MemberComputer member, ILinkOwner owner)
     {
-        HasDialedMember = true;
         var link = new ProgramLink(this, World.Network.Connect(this, member), owner);
         _links.Add(link.Number, link);
         return link;

@@ -16,11 +16,8 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun proc
     internal override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
         process.WorldThread.RequireWorldThread(process.Name);
-        if (server.Host.StartsWith(Prefix, StringComparison.Ordinal)
-            && int.TryParse(server.Host.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            && id >= 1 && id <= computer.World.Members.Length)
-            return computer.Connect(computer.World.Members[id - 1], owner);
-        computer.UnknownServer = server.Host;
+        if (MemberAt(server) is { } member)
+            return computer.Connect(member, owner);
         var reason = $"{server.Host} does not exist in this world; its members are {Prefix}1 to {Prefix}{computer.World.Members.Length}";
         process.Post(_ => owner.Closed(reason), null);
         return new UnreachableLink();
@@ -31,8 +28,22 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun proc
     internal override void Run(IThreadPoolWorkItem work) =>
         process.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
 
+    internal override void AttemptBegins(ConnectionString servers)
+    {
+        if (servers.Servers.All(server => MemberAt(server) is null))
+            computer.Attempts.UnknownServer ??= servers.Servers[0].Host;
+    }
+
+    internal override void AttemptEnded(ConnectionString servers, Exception? problem) => computer.Attempts.Ended($"{servers}", problem);
+
     internal override void Acquired(LeaseKind kind, string path, ContenderHandle lease) =>
         computer.Leases.Add(new(computer, kind, path, lease));
+
+    private MemberComputer? MemberAt(ServerAddress server) =>
+        server.Host.StartsWith(Prefix, StringComparison.Ordinal)
+        && int.TryParse(server.Host.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            ? computer.World.Members.ElementAtOrDefault(id - 1)
+            : null;
 
     /// <summary>A dummy connection for an address at which no member exists. It discards everything sent on it.</summary>
     private sealed class UnreachableLink : IClientLink

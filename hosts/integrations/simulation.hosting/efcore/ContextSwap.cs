@@ -47,8 +47,9 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
         Report([.. Omissions.OfRetries(context), .. Omissions.OfRowVersions(context, createsSchema)]);
         if (createsSchema && !database.CreatedSchemas.Contains(empty.ContextType))
         {
-            Report(Omissions.OfMigrations(context, _originalProvider));
-            ModelSchema.Create(context, database.ConnectionString);
+            var migrations = ModelSchema.Migrations(context, _originalProvider);
+            Report(Omissions.OfMigrations(context, migrations));
+            ModelSchema.Create(context, migrations.Values.SelectMany(static steps => steps), database.ConnectionString);
             database.CreatedSchemas.Add(empty.ContextType);
         }
         scope.DisposeAsync().AsTask().GetAwaiter().GetResult();

@@ -27,14 +27,24 @@ internal static class ModelSchema
         _ => null,
     };
 
+    /// <summary>Returns the steps of each migration.</summary>
+    /// <param name="context">The context.</param>
+    /// <param name="provider">The name of the original provider, which a migration can read from <c>ActiveProvider</c>.</param>
+    public static Dictionary<string, IReadOnlyList<MigrationOperation>> Migrations(DbContext context, string provider)
+    {
+        var assembly = context.GetService<IMigrationsAssembly>();
+        return assembly.Migrations.ToDictionary(
+            static each => each.Key, each => assembly.CreateMigration(each.Value, provider).UpOperations);
+    }
+
     /// <summary>Creates the missing schema objects in one transaction, bypassing the context's interceptors.</summary>
-    public static void Create(DbContext context, string connectionString)
+    public static void Create(DbContext context, IEnumerable<MigrationOperation> migrationSteps, string connectionString)
     {
         using var connection = new SqliteConnection(connectionString);
         connection.Open();
         using var transaction = connection.BeginTransaction(IsolationLevel.Serializable);
         var existing = ExistingTables(transaction);
-        foreach (var sql in Tables(context, existing).Concat(Triggers(context)).Concat(History(context)))
+        foreach (var sql in Tables(context, existing).Concat(Triggers(context)).Concat(Fences(migrationSteps)).Concat(History(context)))
         {
             using var command = new SqliteCommand(sql, connection, transaction);
             command.ExecuteNonQuery();
@@ -64,6 +74,11 @@ internal static class ModelSchema
             column.DefaultValueSql ??= NewVersionSql(tables.FindTable(column.Table, column.Schema)!.FindColumn(column.Name)!);
         return context.GetService<IMigrationsSqlGenerator>().Generate(operations, model).Select(static command => command.CommandText);
     }
+
+    /// <summary>Returns the statement for the table of fencing tokens, if a migration creates it. The model does not have it.</summary>
+    private static IEnumerable<string> Fences(IEnumerable<MigrationOperation> migrationSteps) => migrationSteps.OfType<SqlOperation>()
+        .Where(static step => SqlStatement.FenceTables.Any(table => step.Sql.Contains(table, StringComparison.Ordinal)))
+        .Select(static _ => SqlFence.Sqlite.CreateTableSql);
 
     // These are BEFORE triggers, because EF Core reads the new version with RETURNING, which does not see the changes of an AFTER trigger.
     private static IEnumerable<string> Triggers(DbContext context) => RowVersions(context)

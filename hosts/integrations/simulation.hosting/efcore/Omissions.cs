@@ -2,7 +2,6 @@ using System.Collections;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
-using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Migrations.Operations;
 using Microsoft.EntityFrameworkCore.Storage;
 
@@ -68,20 +67,17 @@ internal static class Omissions
 
     /// <summary>Returns the migrations with raw SQL, rows or unique indexes that a schema created from the model would lack.</summary>
     /// <param name="context">The context.</param>
-    /// <param name="provider">The name of the original provider, which a migration can read from <c>ActiveProvider</c>.</param>
-    public static IEnumerable<Omission> OfMigrations(DbContext context, string provider)
+    /// <param name="migrations">The steps of each migration.</param>
+    public static IEnumerable<Omission> OfMigrations(DbContext context, Dictionary<string, IReadOnlyList<MigrationOperation>> migrations)
     {
-        var assembly = context.GetService<IMigrationsAssembly>();
         var model = context.GetService<IDesignTimeModel>().Model.GetRelationalModel();
-        var migrations = assembly.Migrations.ToDictionary(
-            static each => each.Key, each => assembly.CreateMigration(each.Value, provider).UpOperations);
         var dropped = migrations.Values.SelectMany(static steps => steps.OfType<DropIndexOperation>()).Select(static drop => drop.Name);
         return migrations.Where(each => each.Value.Any(IsOutsideModel))
             .Select(static each => new Omission(each.Key, "is a migration with SQL, rows or a unique index missing from the model"));
 
         bool IsOutsideModel(MigrationOperation step) => step switch
         {
-            SqlOperation => true,
+            SqlOperation raw => !SqlStatement.FenceTables.Contains(raw.Sql.Trim()),
             InsertDataOperation rows => model.FindTable(rows.Table, rows.Schema) is { } table && !HasSeedData(table),
             CreateIndexOperation { IsUnique: true } index when !dropped.Contains(index.Name) =>
                 model.FindTable(index.Table, index.Schema) is { } table && !HasUniqueIndex(table, index.Columns),

@@ -300,7 +300,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         }
         catch (Exception problem)
         {
-            Computer.Fail(problem);
+            if (!Errors.ReportOtherDriver(problem))
+                Computer.Fail(problem);
         }
     }
 

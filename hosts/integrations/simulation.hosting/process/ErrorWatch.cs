@@ -1,3 +1,5 @@
+using System.Data.Common;
+using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Simulation.Applications;
@@ -11,6 +13,11 @@ namespace Quorate.Simulation.Applications;
 internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication application)
 {
     private const string Advice = "\nIf this exception is not a bug, declare it with ExpectException.";
+
+    private const string DriverAdvice =
+        "\nThe simulated database is SQLite, which this driver cannot open. For EF Core, call UseDbContext. "
+        + "Otherwise, take your connections from a service, and replace it in ConfigureServices with one that opens a SqliteConnection "
+        + "and uses SqlFence.Sqlite.";
 
     /// <summary>
     /// How long HTTP and socket errors are tolerated after a call to an instance that was not running. One such call can cause later
@@ -56,7 +63,7 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     {
         if (problem is Probe probe)
             probe.IsSeen = true;
-        if (problem is Probe || IsExcused(problem))
+        if (problem is Probe || ReportOtherDriver(problem) || IsExcused(problem))
             return;
         if (IsProgrammingError(problem))
             process.Computer.Fail(problem, Advice);
@@ -64,6 +71,20 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
             process.Computer.Fail(problem, $"\nIt logged this error before any fault was injected.{Advice}");
         else if (Run.TimeSinceStorm >= StormAftermath && !Causes(problem).Any(IsFailedCall))
             process.Computer.Fail(problem, $"\nIt logged this error after a minute without faults.{Advice}");
+    }
+
+    /// <summary>
+    /// Fails the run, and returns true, if the driver of another database has rejected its connection string. Declaring that exception
+    /// would only let an application pass that never reaches its database.
+    /// </summary>
+    public bool ReportOtherDriver(Exception problem)
+    {
+        var isOfOtherDriver = Causes(problem).OfType<ArgumentException>().SelectMany(TypesOnStack)
+            .Where(static type => type.IsSubclassOf(typeof(DbConnectionStringBuilder)) || type.IsSubclassOf(typeof(DbConnection)))
+            .Any(static type => type.Assembly != typeof(SqliteConnection).Assembly);
+        if (isOfOtherDriver)
+            process.Computer.Fail(problem, DriverAdvice);
+        return isOfOtherDriver;
     }
 
     public void TaskFailed(Task task)
@@ -130,9 +151,11 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     private bool IsFromUserCode(Exception problem)
     {
         var userCode = UserCodeOfTests.GetValue(Run.TestAssembly, static test => new(test, trusted: []));
-        var types = new StackTrace(problem).GetFrames().Select(static frame => frame.GetMethod()?.DeclaringType).OfType<Type>();
-        return types.Any(type => type.Assembly == application.Assembly || userCode.Has(type) || IsOfDataLibrary(type));
+        return TypesOnStack(problem).Any(type => type.Assembly == application.Assembly || userCode.Has(type) || IsOfDataLibrary(type));
     }
+
+    private static IEnumerable<Type> TypesOnStack(Exception problem) =>
+        new StackTrace(problem).GetFrames().Select(static frame => frame.GetMethod()?.DeclaringType).OfType<Type>();
 
     private static bool IsOfDataLibrary(Type type) =>
         type.Namespace is { } space && DataLibraries.Any(library => space.StartsWith(library, StringComparison.Ordinal));

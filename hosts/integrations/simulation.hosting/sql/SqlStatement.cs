@@ -34,6 +34,10 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
     /// <summary>The prefix of the PostgreSQL guard statement, which is the same for every idle timeout.</summary>
     private static readonly string PostgreSqlGuardStart = SqlFence.PostgreSql.GuardSql.Split("RETURNING")[0];
 
+    /// <summary>The statements that create the table of fencing tokens, in each dialect.</summary>
+    public static string[] FenceTables { get; } =
+        [SqlFence.PostgreSql.CreateTableSql, SqlFence.SqlServer.CreateTableSql, SqlFence.Sqlite.CreateTableSql];
+
     public SqlKind Kind { get; } = KindOf(Text);
 
     /// <summary>Whether all its statements only read data.</summary>
@@ -54,7 +58,7 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
     /// <summary>Replaces a SqlFence statement for PostgreSQL or SQL Server with its SQLite equivalent.</summary>
     public SqlStatement WithSqliteFence()
     {
-        if (Text == SqlFence.PostgreSql.CreateTableSql || Text == SqlFence.SqlServer.CreateTableSql)
+        if (FenceTables.Contains(Text.Trim()))
             return new(SqlFence.Sqlite.CreateTableSql, Parameters, NeedsTransaction);
         if (Text.StartsWith(PostgreSqlGuardStart, StringComparison.Ordinal) || Text == SqlFence.SqlServer.GuardSql)
             return new(SqlFence.Sqlite.GuardSql, Parameters, NeedsTransaction);

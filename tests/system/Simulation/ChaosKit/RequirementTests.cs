@@ -150,6 +150,80 @@ public class RequirementTests
     }
 
     [Fact]
+    public void A_working_connection_does_not_hide_one_that_dials_only_unknown_servers()
+    {
+        var found = Assert.Throws<ChaosException>(static () => Chaos.Check(seeds: 1, static async world =>
+        {
+            var ensemble = world.Ensemble(members: 1);
+            Lead(world, "job", ensemble, static options => options);
+            Lead(world, "job", ensemble, static options => options with { ConnectionString = "localhost" });
+            await world.CalmAsync(TimeSpan.FromSeconds(5));
+        }));
+        Assert.Equal("NeverConnects", found.Verdict);
+    }
+
+    [Fact]
+    public void A_missing_chroot_fails_the_run_unless_another_program_creates_it()
+    {
+        var found = Assert.Throws<ChaosException>(static () => Run(isCreated: false));
+        Assert.Equal("NeverConnects", found.Verdict);
+        Assert.Contains("job never opened a session. The chroot /billing", found.Message, StringComparison.Ordinal);
+        Run(isCreated: true);
+
+        // The chroot is created so late that the job retries only after the test has ended.
+        static void Run(bool isCreated) => Chaos.Check(seeds: 2, async world =>
+        {
+            var ensemble = world.Ensemble(members: 1);
+            Lead(world, "job", ensemble, static options => options with { ConnectionString = $"{options.ConnectionString}/billing" });
+            world.Computer("operator").Run(async computer =>
+            {
+                await Task.Delay(TimeSpan.FromSeconds(30), computer.Time);
+                await using var connection = new QuorateConnection(computer.Options(ensemble));
+                await connection.EnsureExistsAsync(isCreated ? "/billing" : "/other");
+            });
+            await world.CalmAsync(TimeSpan.FromSeconds(20));
+        });
+    }
+
+    /// <summary>Seed 2 is quiet. In the names, # is the seed and * is a word that differs between seeds.</summary>
+    [Theory]
+    [InlineData("order-#", "order-#", null), InlineData("order-*", "order-*", null)]
+    [InlineData("order-#", "order-# order-#0", null)]
+    [InlineData("order-#", "ordr-#", "ordr-1"), InlineData("order-#", "order-# totls", "totls")]
+    [InlineData("order-#", "order-# order-9", "order-9")]
+    [InlineData("order-# bill-#", "order-# bil-#", "bil-1"), InlineData("order-* bill-*", "ordr-* bill-*", "ordr-red")]
+    public void A_key_that_varies_between_seeds_is_judged_with_its_counterparts(string written, string required, string? misspelt)
+    {
+        var problem = Record.Exception(() => Chaos.Check(seeds: 3, async world =>
+        {
+            var shop = world.Database("shop");
+            world.Computer("job").Run(_ => Task.FromResult(world.Seed != 2 && Keys(written).All(static key => key.Act(7))));
+            await world.CalmAsync(TimeSpan.FromSeconds(1));
+            world.Require([.. Keys(required).Select(static key => key.NeverTwoActors)]);
+
+            IEnumerable<ChaosResource> Keys(string names) =>
+                names.Replace("#", $"{world.Seed}").Replace("*", "red green blue".Split(' ')[world.Seed - 1]).Split(' ').Select(shop.Key);
+        }));
+        if (misspelt is null)
+            Assert.Null(problem);
+        else
+            Assert.Contains($" shop/{misspelt} in any seed", problem?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void KeepsAdvancing_explains_that_actions_without_a_token_do_not_count()
+    {
+        var found = Assert.Throws<ChaosException>(static () => Chaos.Check(seeds: 1, static async world =>
+        {
+            var shop = world.Database("shop");
+            world.Computer("job").Run(async _ => await shop.TransactAsync("a bill", static () => { }));
+            await world.CalmAsync(TimeSpan.FromSeconds(40));
+            world.Require(shop.KeepsAdvancing);
+        }));
+        Assert.Matches("No action on shop with a fencing token.*without a token do not count", found.Message);
+    }
+
+    [Fact]
     public void Options_that_an_existing_resource_would_ignore_are_rejected() => Chaos.Check(seeds: 1, static async world =>
     {
         _ = (world.Resource("ledger"), world.Database("invoices"), world.WebService("payments"));
@@ -185,6 +259,13 @@ public class RequirementTests
         }));
         Assert.Equal("Balanced", found.Verdict);
     }
+
+    private static void Lead(ChaosWorld world, string name, ChaosEnsemble ensemble, Func<QuorateOptions, QuorateOptions> change) =>
+        world.Computer(name).Run(async computer =>
+        {
+            await using var connection = new QuorateConnection(change(computer.Options(ensemble)));
+            await connection.Election("/jobs").AcquireLeadershipAsync();
+        });
 
     private static async Task ActOnlyInSeed2(ChaosWorld world)
     {
