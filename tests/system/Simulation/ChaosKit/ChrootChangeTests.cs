@@ -7,6 +7,9 @@ public sealed class ChrootChangeTests
 {
     private const string Billing = "billing:secret";
 
+    /// <summary>The token of the test runner belongs to real time, so simulated programs must not use it.</summary>
+    private static CancellationToken Never => CancellationToken.None;
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -16,9 +19,9 @@ public sealed class ChrootChangeTests
         await (await client.Lock("/locks/a").AcquireAsync()).DisposeAsync();
         await owner.Transaction().Delete("/apps/billing/locks/a").Delete("/apps/billing/locks").Delete("/apps/billing").CommitAsync();
         await using var election = client.Election("/elections/a");
-        var failure = await Assert.ThrowsAsync<QuorateException>(async () => await client.Lock("/b").AcquireAsync());
+        var failure = await Assert.ThrowsAsync<QuorateException>(async () => await client.Lock("/b").AcquireAsync(null, Never));
         Assert.Equal("The chroot /apps/billing does not exist. Create it again.", failure.Message);
-        await Assert.ThrowsAsync<QuorateException>(async () => await election.AcquireLeadershipAsync());
+        await Assert.ThrowsAsync<QuorateException>(async () => await election.AcquireLeadershipAsync(Never));
         await owner.CreateAsync("/apps/billing");
         await election.AcquireLeadershipAsync();
     });
@@ -41,7 +44,7 @@ public sealed class ChrootChangeTests
         await Task.Delay(QuorateSession.ChrootAclPeriod * 1.1, client.Time);
         await owner.Transaction().Delete("/apps/billing").Create("/apps/billing", acl: AclRule.Creator).CommitAsync();
         await Task.Delay(TimeSpan.FromSeconds(1), client.Time);
-        await Assert.ThrowsAsync<QuorateException>(async () => await client.CreateAsync("/new"));
+        await Assert.ThrowsAsync<QuorateException>(async () => await client.CreateAsync("/new", cancellationToken: Never));
         await Task.Delay(TimeSpan.FromSeconds(1), client.Time);
         await client.CreateAsync("/new");
     });
