@@ -8,6 +8,7 @@ using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
 using Quorate.Bench;
 using Quorate.Bench.Discovery;
+using Quorate.Bench.Growth;
 using Quorate.Bench.Soak;
 
 // dotnet run -c Release --project bench -- --filter '*Codec*' [--in-process]
@@ -19,6 +20,8 @@ switch (args.FirstOrDefault())
         return await LockLoad.Run(args[1..]);
     case "discovery":
         return await FailedCalls.Run(args[1..]);
+    case "growth":
+        return await GrowthTable.Run(args[1..]);
     case OrdersInstance.Verb:
         return await OrdersInstance.Run(args[1..]);
     case SoakApplication.Verb:

@@ -14,18 +14,13 @@ internal static class FailedCalls
 
     public static Task<int> Run(string[] arguments)
     {
-        var quorate = new Option<FileInfo>("--quorate")
-        {
-            Description = "The command quorate. Without it: the one that was built with this program.",
-            DefaultValueFactory = static _ => new(Path.Combine(AppContext.BaseDirectory, "../../../../hosts/quorate/bin",
-                new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name, new DirectoryInfo(AppContext.BaseDirectory).Name, "quorate")),
-        };
+        var quorate = VerbOptions.Quorate();
         var outage = VerbOptions.Number("--outage-seconds", 300);
         var port = VerbOptions.Number("--first-port", 23100);
         var only = new Option<string>("--only") { Description = "A part of the names of the situations.", DefaultValueFactory = _ => "" };
         var command = new Command("discovery", "Exit code 1 if HttpClient loses a call that it could have saved.")
         {
-            quorate.AcceptExistingOnly(), outage, port, only,
+            quorate, outage, port, only,
         };
         command.SetAction(async (parsed, cancel) =>
         {
