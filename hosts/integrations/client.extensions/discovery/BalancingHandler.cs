@@ -38,7 +38,8 @@ internal sealed partial class BalancingHandler(
             || (await resolver.GetEndpointsAsync(uri.GetLeftPart(UriPartial.Authority), cancellationToken).ConfigureAwait(false))
                 .Features.Get<ServiceRoute>() is not { } route)
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        var host = request.Headers.Host;
+        // Use the service name for SNI and for validating the instance's certificate.
+        var setsHost = route.Scheme == Uri.UriSchemeHttps && !options.CertificatesNameInstances && request.Headers.Host is null;
         var content = request.Content;
         try
         {
@@ -47,16 +48,16 @@ internal sealed partial class BalancingHandler(
             // another instance.
             if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch)
                 request.Content ??= new ByteArrayContent([]);
-            if (route.Scheme == Uri.UriSchemeHttps && !options.CertificatesNameInstances)
-                // Use the service name for SNI and for validating the instance's certificate.
-                request.Headers.Host ??= route.View.Service;
+            if (setsHost)
+                request.Headers.Host = route.View.Service;
             return await Balance(request, uri, route, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
             // Restore the request, because an outer retry handler reuses it.
             request.RequestUri = uri;
-            request.Headers.Host = host;
+            if (setsHost)
+                request.Headers.Host = null;
             request.Content = content is null ? null : request.Content;
         }
     }

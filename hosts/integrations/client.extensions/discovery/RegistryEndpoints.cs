@@ -73,20 +73,26 @@ internal sealed partial class RegistryEndpoints(
             await Await(client.Value.SessionTimeout, first, cancellationToken).ConfigureAwait(false);
         endpoints.AddChangeToken(TokenOf(view.Watch().Changed, cancellationToken));
         if (ServiceRoute.Of(view, query, discovery.Value) is { } route)
-            Add(route, endpoints);
+            Add(route, provider.Reusable, endpoints);
     }
 
-    private void Add(ServiceRoute route, IServiceEndpointBuilder endpoints)
+    private void Add(ServiceRoute route, ReusableEndpoints reusable, IServiceEndpointBuilder endpoints)
     {
         endpoints.Features.Set(route);
         var usable = route.View.GetUsable(client.Value.ConnectToSuspects);
-        foreach (var uri in (usable.Any(route.Serves) ? usable : route.View.Instances).Select(route.EndpointOf).OfType<Uri>())
-        {
-            var endpoint = ServiceEndpoint.Create(uri.Scheme == "tcp" ? new DnsEndPoint(uri.Host, uri.Port) : new UriEndPoint(uri));
-            if ((route.Scheme ?? uri.Scheme) == Uri.UriSchemeHttps && !client.Value.CertificatesNameInstances)
-                endpoint.Features.Set<IHostNameFeature>(new ServiceHost(route.View.Service));
-            endpoints.Endpoints.Add(endpoint);
-        }
+        var instances = usable.Any(route.Serves) ? usable : route.View.Instances;
+        var known = reusable.For(route, instances.Count);
+        foreach (var instance in instances)
+            if (route.EndpointOf(instance) is { } uri)
+                endpoints.Endpoints.Add(known.GetValueOrDefault(uri) ?? (known[uri] = NewEndpoint(route, uri)));
+    }
+
+    private ServiceEndpoint NewEndpoint(ServiceRoute route, Uri uri)
+    {
+        var endpoint = ServiceEndpoint.Create(uri.Scheme == "tcp" ? new DnsEndPoint(uri.Host, uri.Port) : new UriEndPoint(uri));
+        if ((route.Scheme ?? uri.Scheme) == Uri.UriSchemeHttps && !client.Value.CertificatesNameInstances)
+            endpoint.Features.Set<IHostNameFeature>(new ServiceHost(route.View.Service));
+        return endpoint;
     }
 
     /// <summary>
@@ -122,11 +128,29 @@ internal sealed partial class RegistryEndpoints(
 
     private sealed record ServiceHost(string HostName) : IHostNameFeature;
 
+    /// <summary>A route's endpoints by instance address. The library asks for the whole list after each change.</summary>
+    private sealed class ReusableEndpoints
+    {
+        private readonly Dictionary<Uri, ServiceEndpoint> _byAddress = new(ReferenceEqualityComparer.Instance);
+        private ServiceRoute? _route;
+
+        /// <summary>Returns the endpoints to reuse. It starts over once half of them belong to instances that have left.</summary>
+        public Dictionary<Uri, ServiceEndpoint> For(ServiceRoute route, int instances)
+        {
+            if (route != _route || _byAddress.Count > 2 * instances)
+                _byAddress.Clear();
+            _route = route;
+            return _byAddress;
+        }
+    }
+
     private sealed class Provider(RegistryEndpoints source, ServiceRegistry registry, ServiceEndpointQuery query) : IServiceEndpointProvider
     {
         private readonly CancellationTokenSource _disposed = new();
         private ServiceView? _view;
         private CancellationTokenSource? _superseded;
+
+        public ReusableEndpoints Reusable { get; } = new();
 
         public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
         {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Quorate;
@@ -11,6 +12,9 @@ namespace Quorate;
 /// <param name="Scheme">The scheme of the calls; null for any.</param>
 internal sealed record ServiceRoute(ServiceView View, string? Name, string? Scheme)
 {
+    // Uri formats its authority anew each time that it is asked.
+    private static readonly ConditionalWeakTable<Uri, string> Bases = [];
+
     /// <summary>
     /// Returns the route for the given query. Like Microsoft's configuration-based provider, it uses only the first allowed scheme that any
     /// instance offers. Returns null if no instance has a matching endpoint.
@@ -50,9 +54,11 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
         var endpoint = EndpointOf(instance)!;
         var scheme = endpoint.Scheme == "tcp" ? Scheme : endpoint.Scheme;
         return new(
-            $"{scheme}://{endpoint.Authority}{endpoint.AbsolutePath.TrimEnd('/')}{call.PathAndQuery}",
+            string.Concat(scheme, "://", Bases.GetValue(endpoint, BaseOf), call.PathAndQuery),
             new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });   // keep the caller's path and query verbatim
     }
+
+    private static string BaseOf(Uri endpoint) => endpoint.Authority + endpoint.AbsolutePath.TrimEnd('/');
 
     private bool Matches(string name, Uri uri)
     {
