@@ -23,6 +23,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     private readonly FolderInspection _inspection = new() { AcceptsLoss = files.JournalElsewhere is not null };
     private readonly List<string> _corruption = [];
     private readonly List<string> _notes = [];
+    private readonly ArrayBufferWriter<byte> _chunk = new();
 
     public InspectReport Read()
     {
@@ -157,12 +158,14 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             digest?.ToString());
     }
 
-    private static byte[] Chunk(FileStream stream, long rest)
+    /// <summary>Reads a chunk into a reused buffer. Separate arrays would leave as much garbage as the snapshot is large.</summary>
+    private ReadOnlySpan<byte> Chunk(FileStream stream, long rest)
     {
         var start = stream.Position;
         var header = new byte[Math.Min(SnapshotChunk.HeaderBytes, rest)];
         stream.ReadExactly(header);
-        var bytes = new byte[Math.Clamp(DataFolderReport.ChunkBytes(header), header.Length, Math.Min(rest, Array.MaxLength))];
+        var length = (int)Math.Clamp(DataFolderReport.ChunkBytes(header), header.Length, Math.Min(rest, Array.MaxLength));
+        var bytes = _chunk.GetSpan(length)[..length];
         stream.Position = start;
         stream.ReadExactly(bytes);
         return bytes;
