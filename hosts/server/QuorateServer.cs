@@ -6,8 +6,9 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>Runs a TCP server as a hosted service that starts and stops with the application.</summary>
 /// <remarks>
 /// Startup throws <see cref="StartRefusedException"/> for errors that the operator can fix. For a standalone server, startup completes once
-/// it accepts clients. A cluster member only recovers its data and does not wait for a quorum, because its peers may start later. If the
-/// server fails after startup, it stops the application and reports the reason in <see cref="Failure"/>.
+/// it accepts clients. A cluster member only recovers its data and does not wait for a quorum, because its peers may start later. An
+/// empty member's client ports may open later still. If the server fails after startup, it stops the application and reports the reason
+/// in <see cref="Failure"/>.
 /// </remarks>
 public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetime application, ILogger<QuorateServer> log)
     : IHostedService, IDisposable
@@ -153,6 +154,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             server, settings, limits, _disk, _meters, _backups, Queries, _links, _listeners.Follow, services, sasl, _connectionLimiter)
         {
             Sweeper = options.OwnsHeap ? new() : null,
+            HoldClientPorts = _links is null ? null : _listeners.HoldClients,
         };
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
@@ -168,9 +170,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         AccessAlarm = new(options, Queries, _mailbox, log);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
             _connectionLimiter, services.Gate, Audit, Queries, StorageAlarm, AccessAlarm);
-        if (settings.Autopilot && _links is not null)
+        if (settings.MembersFile is { } membersFile && _links is not null)
         {
-            host.Autopilot = new(settings.MembersFile, _links, _mailbox, log);
+            host.Autopilot = new(membersFile, _mailbox, log);
             _ = host.Autopilot.Run(_kernel.Ended);
         }
         host.Retirement = new(new(_folder.Path, _folder.LogPath), log);
@@ -182,6 +184,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         if (_links is not null)
             await StopIfFails(() => StartLinks(_links));
         _listeners.AcceptClients();
+        if (_links is not null)
+            _ = new AbsentPeers(_links, Queries, _mailbox).Report();
         Files.Start();
         _ = Watch(_kernel.Ended);
     }
@@ -274,7 +278,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
     private Func<ListenAddress, bool, IListener> Listener(ClientServices services, TlsAcceptor? tls) =>
         (address, isSecure) => new ClientListener(
-            address, options.ListenBacklog, _connectionLimiter!, services, isSecure || options.Tls is { UnifiesPort: true } ? tls : null)
+            address with { IsOnlyReserved = _links is not null && options.BeforeServing is null },
+            options.ListenBacklog, _connectionLimiter!, services, isSecure || options.Tls is { UnifiesPort: true } ? tls : null)
         { AcceptsPlain = !isSecure };
 
     /// <summary>Passes an operator's request to the kernel.</summary>

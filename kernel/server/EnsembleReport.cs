@@ -24,6 +24,12 @@ internal sealed class EnsembleReport
     /// </summary>
     public string? JoinObstacle { get; internal init; }
 
+    /// <summary>Whether the client ports are closed, because this server is, or may be, a replacement that does not serve yet.</summary>
+    public bool HoldsClientPorts { get; internal init; }
+
+    /// <summary>Whether a leader had another disk for this member when it last sent a hello.</summary>
+    public bool IsReplaced { get; internal init; }
+
     /// <summary>
     /// How many more voter failures the cluster tolerates in the worst case. A voter counts as healthy only if it answered the status
     /// query, is serving and keeps up with the leader. Two voters that cannot reach each other count as only one. Null if no leader
@@ -75,6 +81,12 @@ internal sealed class MemberReport
     /// replacement. It does not count toward a quorum until a reconfig accepts the new disk.
     /// </summary>
     public bool HasOtherDisk { get; internal init; }
+
+    /// <summary>Whether the server that uses this member's id is connected, and has not joined a cluster.</summary>
+    public bool IsEmpty { get; internal init; }
+
+    /// <summary>Whether the autopilot has accepted a new disk for this member in the last few minutes.</summary>
+    public bool IsJustAccepted { get; internal init; }
 
     /// <summary>Whether the membership records no disk for this member yet, for example because it was added while it was down.</summary>
     public bool HasNoDiskId { get; internal init; }

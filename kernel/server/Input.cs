@@ -124,6 +124,10 @@ public enum OperatorRequest : ulong
     /// <see cref="AskMembers"/>, this request keeps the earlier responses.
     /// </summary>
     AskHosts = 17,
+    /// <summary>
+    /// Tell an empty server that the host has just failed to find a peer at its configured address. The one-byte payload is the peer's ID.
+    /// </summary>
+    ReportAbsent = 18,
 }
 
 /// <summary>Represents a timestamped server input. It is valid only during the step that receives it.</summary>

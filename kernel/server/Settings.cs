@@ -154,8 +154,11 @@ public sealed record Settings
     /// </summary>
     public bool StandaloneEnabled { get; init; } = true;
 
-    /// <summary>Whether this member, when it is the leader, reconfigures the cluster automatically (docs/design/autopilot.md).</summary>
+    /// <summary>Whether this member, when it is the leader, changes members and roles automatically (docs/design/autopilot.md).</summary>
     internal bool Autopilot { get; init; }
+
+    /// <summary>Whether this member, when it is the leader, accepts the empty disk of a member that has lost its data.</summary>
+    internal bool AcceptsNewDisks { get; init; } = true;
 
     /// <summary>
     /// The name of the file that lists the desired cluster members, or null. If it is set, the file controls the membership, and a reconfig
@@ -176,10 +179,7 @@ public sealed record Settings
     /// How long a server with an empty data directory must run at a member's address before the autopilot accepts it as that member's
     /// replacement.
     /// </summary>
-    internal TimeSpan NewDiskStableTime { get; init; } = TimeSpan.FromSeconds(10);
-
-    /// <summary>The minimum interval between two disk replacements that the autopilot accepts for the same member.</summary>
-    internal TimeSpan ReplacementInterval { get; init; } = TimeSpan.FromHours(1);
+    internal TimeSpan NewDiskStableTime { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Gets or initializes the digest identity (user:base64) with superuser rights, or <see langword="null"/> for none.</summary>
     public string? SuperDigest { get; init; }

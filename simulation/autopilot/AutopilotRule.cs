@@ -4,21 +4,14 @@ namespace Quorate.Simulation.Checking;
 /// Checks the safety rules of the autopilot, which changes the membership automatically (kernel/docs/design/autopilot.md). Only one cluster
 /// may ever form. A voter must be able to start even if its members file omits it. A change needs a responsive majority of both the old and
 /// the new voters, and may admit only servers that were reached at their listed addresses. It must either move toward a desired member list
-/// that both majorities have, or replace one member's disk with an empty disk that has stayed connected long enough. Disk replacements are
-/// rate limited.
+/// that both majorities have, or replace one member's disk with an empty disk that has stayed connected long enough.
 /// </summary>
 /// <remarks>
 /// The checker observes the servers' inputs and outgoing frames. It does not trust what they report about themselves in replies to the
-/// leader's surveys.
+/// leader's surveys. Without <c>Settings.Autopilot</c>, it checks the replacement of disks, and so begins to observe at the first wipe.
 /// </remarks>
 internal sealed class AutopilotRule(World world) : MemberChecker
 {
-    /// <summary>
-    /// The most by which the wall clocks of two leaders can differ, including drift. It is the tolerance when comparing their entries'
-    /// timestamps.
-    /// </summary>
-    private static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(2.5);
-
     private sealed class Observed
     {
         /// <summary>Each desired member list that the server has read, with the time when it was last superseded.</summary>
@@ -36,13 +29,14 @@ internal sealed class AutopilotRule(World world) : MemberChecker
 
     private readonly Observed[] _servers = [.. world.Scenario.Ids.Select(static _ => new Observed())];
     private readonly Dictionary<(ulong DiskId, Term Term), LogIndex> _acknowledged = [];
-    private readonly Dictionary<ServerId, WallTime> _replacedAt = [];
     // Servers that a committed membership has listed without a peer address. Their data directories may not record their own address, so
     // they are allowed to refuse to start.
     private readonly HashSet<ServerId> _leftWithoutAddress = [];
     private Membership _committed = Membership.Empty;
     private LogIndex _applied;
     private ulong _ensemble;
+
+    private bool IsObserving => world.Scenario.Settings.Autopilot || world.Counts[FaultClass.Wipe] > 0;
 
     /// <summary>All desired member lists that servers have read from valid members files.</summary>
     private IEnumerable<Membership> Lists =>
@@ -71,6 +65,8 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     /// <summary>Records an input that a server is about to process.</summary>
     public override void Reads(MemberComputer member, in Input input)
     {
+        if (!IsObserving)
+            return;
         var server = Of(member.Id);
         switch (input.Kind)
         {
@@ -96,6 +92,8 @@ internal sealed class AutopilotRule(World world) : MemberChecker
 
     public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
+        if (!IsObserving)
+            return;
         var kind = PeerCodec.KindOf(frame);
         if (kind == PeerKind.SurveyQuery)
             Of(member.Id).LastSurvey = (world.Now, member.Server!.Raft.Committed);
@@ -109,16 +107,23 @@ internal sealed class AutopilotRule(World world) : MemberChecker
 
     public override void Stepped(MemberComputer member)
     {
+        if (!IsObserving)
+            return;
         var server = member.Server!;
+        var isOnlyAuthor = world.Scenario.Settings.Autopilot;
         if (_ensemble == 0)
             _ensemble = server.Identity.Ensemble;
-        if (server.Identity.Ensemble != 0 && server.Identity.Ensemble != _ensemble)
+        if (isOnlyAuthor && server.Identity.Ensemble != 0 && server.Identity.Ensemble != _ensemble)
             Report($"Server {member.Id} belongs to a second cluster, with members {server.Membership}.");
 
         var (term, before) = Of(member.Id).Led;
         Of(member.Id).Led = member.Leads ? (member.Term, server.Membership) : default;
-        if (member.Leads && term == member.Term && before is { IsJoint: false } && server.Membership.IsJoint)
-            CheckChange(member, before, server.Membership.LeaveJoint());
+        if (!member.Leads || term != member.Term || before is not { IsJoint: false } || !server.Membership.IsJoint)
+            return;
+        var next = server.Membership.LeaveJoint();
+        // An operator's reconfig is not bound by these rules. It never raises the count of replaced disks.
+        if (isOnlyAuthor || next.Members.Exists(it => it.Replacements.Count > before.Find(it.Id)?.Replacements.Count))
+            CheckChange(member, before, next);
     }
 
     /// <inheritdoc/>
@@ -127,15 +132,6 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         if (entry.Index <= _applied || entry.Command.Kind != CommandKind.Membership)
             return;
         var next = Membership.Decode(ReconfigDecision.Read(entry.Command.ReconfigDecision).Membership);
-        foreach (var id in Replaced(_committed, next))
-        {
-            var least = world.Scenario.Settings.ReplacementInterval - ClockSkew;
-            if (_replacedAt.TryGetValue(id, out var last) && entry.Time.Milliseconds - last.Milliseconds < least.TotalMilliseconds)
-                Report($"Entry {entry.Index} replaces the disk of member {id} again too soon.");
-            _replacedAt[id] = entry.Time;
-        }
-        foreach (var removed in IdsOf(_committed).Except(IdsOf(next)))
-            _replacedAt.Remove(removed);
         _leftWithoutAddress.UnionWith(from listed in next.Members where listed.PeerAddress.Length == 0 select listed.Id);
         _applied = entry.Index;
         _committed = next;
@@ -208,7 +204,9 @@ internal sealed class AutopilotRule(World world) : MemberChecker
     private void CheckNewDisk(MemberComputer leader, Member member)
     {
         var isLinked = Of(leader.Id).Links.TryGetValue(member.Id.Value, out var link);
-        if (!isLinked || link.Sender.Ensemble != 0 || link.Sender.DiskId == member.DiskId)
+        if (!leader.Settings.AcceptsNewDisks)
+            Report($"Member {leader.Id} accepts a new disk of member {member.Id}, although that is turned off.");
+        else if (!isLinked || link.Sender.Ensemble != 0 || link.Sender.DiskId == member.DiskId)
             Report($"Member {leader.Id} gives up the disk of member {member.Id}, although it hears no other, empty one there.");
         else if (leader.Clock.Read(world.Now).Instant - link.Since < leader.Settings.NewDiskStableTime)
             Report($"Member {leader.Id} accepts a disk of member {member.Id} that has not been stable for long enough.");

@@ -26,7 +26,6 @@ internal sealed class AutopilotWorld
             {
                 Autopilot = true,
                 NewDiskStableTime = TimeSpan.FromSeconds(Pick(ref _chance, 1, 3, 10)),
-                ReplacementInterval = TimeSpan.FromSeconds(Pick(ref _chance, 1, 20)),
             },
             Clients = [.. plain.Clients.Take(2)],
             Storm = TimeSpan.FromMilliseconds(StormMilliseconds),

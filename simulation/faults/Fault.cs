@@ -109,6 +109,12 @@ internal enum FaultKind
     /// Reboots a machine with the disk that was last removed from it. Skipped if that would leave the autopilot without a majority.
     /// </summary>
     OldDisk,
+    /// <summary>
+    /// Queues a machine for automation that replaces one machine at a time by an empty one, and waits for its client port.
+    /// </summary>
+    Replace,
+    /// <summary>Like <see cref="Wipe"/>, but on any member, even one with the last copy of the data.</summary>
+    Reimage,
     /// <summary>Simulates a congested link: delays all traffic by between one and two times the fault's amount, in milliseconds.</summary>
     Congest,
     /// <summary>
@@ -303,7 +309,7 @@ internal sealed record Fault
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
         or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import or FaultKind.Tamper or FaultKind.Ask
-        or FaultKind.Reset or FaultKind.Want or FaultKind.NewDisk or FaultKind.OldDisk);
+        or FaultKind.Reset or FaultKind.Want or FaultKind.NewDisk or FaultKind.OldDisk or FaultKind.Replace);
 
     /// <summary>Returns the fault as a line of a scenario file.</summary>
     public override string ToString() => FaultText.Print(this);

@@ -182,7 +182,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         FaultKind.Rot or FaultKind.Tamper => world.Counts[FaultClass.BitRot],
         FaultKind.Misdirect => world.Counts[FaultClass.Misdirection],
         FaultKind.Lie => world.Counts[FaultClass.Lie],
-        FaultKind.Wipe or FaultKind.Revert or FaultKind.NewDisk or FaultKind.OldDisk => world.Counts[FaultClass.Wipe],
+        FaultKind.Wipe or FaultKind.Revert or FaultKind.NewDisk or FaultKind.OldDisk or FaultKind.Reimage => world.Counts[FaultClass.Wipe],
         FaultKind.Drop => world.Counts[FaultClass.Loss],
         FaultKind.Hold => world.Counts[FaultClass.Reorder],
         FaultKind.Enable => world.Counts[FaultClass.RareBranch],
@@ -327,8 +327,12 @@ internal sealed class Nemesis(World world) : IEventTarget
             case FaultKind.Hang:
                 member.Disk.HangUntil(fault.FileKind, world.Now + fault.Duration);
                 break;
-            case FaultKind.Wipe:
+            case FaultKind.Wipe or FaultKind.Reimage:
                 member.Wipe();
+                break;
+            case FaultKind.Replace:
+                _operatorRequests++;
+                world.Replacements.Add(member);
                 break;
             case FaultKind.Want:
                 _operatorRequests++;
@@ -394,7 +398,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             case FaultKind.Move or FaultKind.Clone when computer is MemberComputer:
                 computer.AllowUp();
                 break;
-            case FaultKind.Crash or FaultKind.Kill or FaultKind.Wipe when computer is MemberComputer member:
+            case FaultKind.Crash or FaultKind.Kill or FaultKind.Wipe or FaultKind.Reimage when computer is MemberComputer member:
                 member.AllowUp();
                 break;
             case FaultKind.Revert when computer is MemberComputer member:

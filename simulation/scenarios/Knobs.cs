@@ -65,7 +65,7 @@ internal static class Knobs
         Knob<Settings>.Of("reconfig", s => s.ReconfigEnabled, (s, v) => s with { ReconfigEnabled = v }),
         Knob<Settings>.Of("autopilot", s => s.Autopilot, (s, v) => s with { Autopilot = v }),
         Knob<Settings>.Of("newDiskStable", s => s.NewDiskStableTime, (s, v) => s with { NewDiskStableTime = v }),
-        Knob<Settings>.Of("replacementInterval", s => s.ReplacementInterval, (s, v) => s with { ReplacementInterval = v }),
+        Knob<Settings>.Of("acceptsNewDisks", s => s.AcceptsNewDisks, (s, v) => s with { AcceptsNewDisks = v }),
         Knob<Settings>.Of("standalone", s => s.StandaloneEnabled, (s, v) => s with { StandaloneEnabled = v }),
     ];
 

@@ -191,8 +191,11 @@ internal sealed record Scenario
     /// <summary>Whether a client evicts lock holders and waiters by deleting their znodes.</summary>
     public bool HasEvictions => Clients.Any(static client => client.Workload == Evictor.Name);
 
-    /// <summary>Whether a reconfig or the autopilot may change the membership.</summary>
+    /// <summary>Whether a reconfig or the autopilot may change members or roles. A wipe changes only a disk id.</summary>
     public bool ChangesMembers => Settings.Autopilot || Clients.Any(static client => client.Workload == Operator.Name);
+
+    /// <summary>Whether machines are replaced without regard to the core.</summary>
+    public bool HasReplacements => Has(FaultKind.Replace, FaultKind.Reimage);
 
     public bool HasStrangers => Has(FaultKind.Stranger, FaultKind.Swap);
 
@@ -270,6 +273,8 @@ internal sealed record Scenario
             return "a restore loses writes, which the probe workload reports: choose another workload";
         if ((CheckMigrations() ?? CheckMoves() ?? CheckAutopilot() ?? CheckDotnetClients()) is { } problem)
             return problem;
+        if (HasReplacements && (Members < 3 || ChangesMembers || ZooKeeper is not null || Others != OthersState.Well))
+            return "replace and reimage need three or more members, others=well, and no reconfigs, autopilot or zookeeper";
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
             return "drift and reckoned must be from 0 to 999999ppm";
         if (Faults.Any(static fault => fault is { Kind: FaultKind.Rate, Amount: <= -1_000_000 or >= 1_000_000 }))

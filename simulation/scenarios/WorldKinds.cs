@@ -30,6 +30,8 @@ internal static class WorldKinds
             "Programs use the .NET client and all its recipes under ordinary faults, and must be told the truth.", AddsFaults: false),
         new("autopilot", Weight: 50, AutopilotWorld.Draw,
             "The autopilot changes the membership while member lists differ and disks are lost or return.", AddsFaults: false),
+        new("replaced-machines", Weight: 16, static plain => ReplacementWorld.Draw(Quiet(plain)),
+            "All machines are replaced by empty ones; the data must survive, or be missed.", MembersMin: 3, AddsFaults: false),
         new("takeover", Weight: 16, Migrations.DrawTakeover,
             "Members take over from ZooKeeper, some of them late or with a crash.", AddsFaults: false),
         new("export", Weight: 16, Migrations.DrawExport,

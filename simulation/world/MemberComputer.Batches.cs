@@ -84,6 +84,7 @@ internal sealed partial class MemberComputer
         World.MemberCheckers.BatchEnded(this);
         World.Cutovers.Collect(this, server);
         World.AddressBook.BatchEnded(this);
+        NoticeReadmission();
         _hasServed |= server.State == ServerState.Serving;
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);

@@ -61,6 +61,17 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>Whether the process is running and listening on its ports.</summary>
     public bool IsListening => IsUp && Follower is null;
 
+    /// <summary>
+    /// Whether the client port accepts connections. A first start is not simulated with closed ports, so that clients can arrive early.
+    /// </summary>
+    public bool AcceptsClients => IsListening && !((IsWiped || HasNewDisk) && Server!.HoldsClientPorts);
+
+    /// <summary>Whether the server has recovered, and belongs to no cluster.</summary>
+    public bool IsEmpty => IsUp && _hasRecovered && Server!.Identity.Ensemble == 0;
+
+    /// <summary>Whether a server has found the disk empty since it was last wiped. A wipe may also put an old disk back.</summary>
+    public bool HasNewDisk { get; private set; }
+
     /// <summary>The disk id that the member had when it took over from ZooKeeper, or 0 if it has not taken over.</summary>
     public ulong TakeoverDiskId { get; private set; }
 
@@ -149,8 +160,8 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     public bool IsImporting => Server!.Raft.IsImporting;
 
     /// <summary>
-    /// Whether the disk has been wiped, which makes the member count as unhealthy. Reset when the member applies an entry in a new cluster
-    /// that a restore or import has created.
+    /// Whether the disk has been wiped, which makes the member count as unhealthy. Reset when the cluster has accepted the new disk, or
+    /// when the member applies an entry in a new cluster that a restore or import has created.
     /// </summary>
     public bool IsWiped { get; private set; }
 
@@ -258,6 +269,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         World.Counts.Fired(FaultClass.Wipe);
         World.Checkers.Wiped(Id);
         IsWiped = true;
+        HasNewDisk = false;
         _hasServed = false;
         Follower = null;
         IsGivenUp = _hasUndetectableLoss = false;
@@ -310,6 +322,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     {
         _failedStarts = 0;
         _hasRecovered = true;
+        HasNewDisk |= IsWiped && IsEmpty;
         if (Follower is not null)
         {
             (Follower, TakeoverDiskId) = (null, Server!.Identity.DiskId);
@@ -318,6 +331,15 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             World.Network.Began(this);
         }
         World.MemberCheckers.Recovered(this);
+        World.QuorumHealth.Update();
+    }
+
+    /// <summary>Counts a wiped member as healthy again once it and the leader have applied a membership with its new disk.</summary>
+    private void NoticeReadmission()
+    {
+        if (!IsWiped || !HasNewDisk || IsReading || !Server!.Raft.IsMember || !World.AddressBook.Listed.Includes(Id, Server.DiskId))
+            return;
+        IsWiped = false;
         World.QuorumHealth.Update();
     }
 

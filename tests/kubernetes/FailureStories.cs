@@ -14,9 +14,14 @@ public sealed partial class FailureStories
         await release.AwaitHealthy(3);
         await clients.AssertUndisturbed();
 
-        // A member that loses its volume twice within an hour is not replaced automatically, so the cluster stays degraded.
         await release.LoseVolume(0);
-        await Until("the autopilot waits", () => release.Home.Log("quorate-?").Contains("lost its data again", StringComparison.Ordinal));
+        await Until("the leader warns", () => release.Home.Log("quorate-?").Contains("lost its data again", StringComparison.Ordinal));
+        await release.AwaitHealthy(3);
+        await release.Quorate("members replace 1 --wait 120", pod: 1);
+        await clients.AssertUndisturbed();
+
+        await release.Silence(0);
+        await release.AwaitPods("readyReplicas", 2);
         Assert.NotEqual(0, (await release.Home.Try("helm test quorate")).Exit);
         await release.AssertRefused("--set members=1", "would have no majority. Not ready: quorate-0.");
         var refusal = await release.AssertRefused("--set image.tag=next", "now would lose the majority. Not ready: quorate-0.");
@@ -29,9 +34,8 @@ public sealed partial class FailureStories
         await release.AssertRefused("--set image.tag=next", "now would lose the majority");
         await release.Upgrade("--set networkPolicy.enabled=true --wait=hookOnly");
 
-        await release.Quorate("members replace 1 --wait 120", pod: 1);
+        await release.Home.Type("kubectl delete pod/quorate-0");
         await release.AwaitHealthy(3);
-        await clients.AssertUndisturbed();
     }
 
     [Fact]

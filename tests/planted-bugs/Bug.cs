@@ -716,8 +716,11 @@ internal enum Bug
     [Planted("Autopilot", 3, "The autopilot takes a disk with data for a new one.")]
     UsedDiskAccepted,
 
-    [Planted("Autopilot", 3, "The autopilot replaces the disk of a member however often it is lost.")]
-    ReplacementsUnlimited,
+    [Planted("Replacements", 3, "A replacement opens its client ports before it serves.")]
+    ReplacementOpensEarly,
+
+    [Planted("Replacements", 3, "A replacement forgets at a restart that it has met a cluster.")]
+    ReplacementForgetsCluster,
 
     [Planted("Autopilot", 3, "The autopilot acts on the list of a single voter.")]
     OneFileDecides,

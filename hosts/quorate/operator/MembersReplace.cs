@@ -14,7 +14,7 @@ internal static class MembersReplace
             Replaces a member that lost its disk. Clients can keep writing throughout.
 
             Start the new server with the member's configuration and myid, and an empty data directory. Then run this command on
-            another member's host.
+            another member's host. The leader accepts an empty directory by itself, unless quorate.autopilot=false.
             """, [id, wait],
             (member, parsed, output, cancel) =>
                 MemberChange.Repeat(Replacement(member, parsed.GetValue(id), cancel), parsed.GetValue(wait), output, cancel));
@@ -26,6 +26,8 @@ internal static class MembersReplace
         return async () =>
         {
             var status = MemberChange.Changeable(await member.Status(cancel), id);
+            // The leader usually accepts the disk by itself, before the operator can run this command or while it waits.
+            isAccepted |= status.Members.Any(it => it.Id == id && it is { IsJustAccepted: true, HasOtherDisk: false });
             var replaced = Replaceable(status, id, isAccepted);
             if (replaced.Obstacle is { } obstacle)
                 return Attempt.Blocked(ChangeObstacle.Of(obstacle));

@@ -2,32 +2,28 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>
-/// Supplies the inputs for the autopilot, which changes the membership automatically: the desired members from the members file, and the
-/// servers that are reachable at their addresses.
-/// </summary>
-internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<QueuedInput> mailbox, ILogger log)
+/// <summary>Supplies the autopilot, which changes the membership automatically, with the desired members from the members file.</summary>
+internal sealed class AutopilotInputs(string file, Mailbox<QueuedInput> mailbox, ILogger log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private Task<Membership>? _read;
 
-    /// <summary>The members listed in the members file when it was last read; null if the file was unusable or is not configured.</summary>
+    /// <summary>The members listed in the members file when it was last read; null if the file was unusable.</summary>
     public Membership? LastRead { get; private set; }
 
-    /// <summary>Why the members file was unusable when it was last read; null if it was valid or is not configured.</summary>
+    /// <summary>Why the members file was unusable when it was last read; null if it was valid.</summary>
     public Problem? Problem { get; private set; }
 
-    /// <summary>Sends the reachable servers and the desired members to the kernel every second, until the kernel stops.</summary>
+    /// <summary>Sends the desired members to the kernel every second, until the kernel stops.</summary>
     public async Task Run(Task kernelEnded)
     {
         while (!kernelEnded.IsCompleted)
         {
-            if (file is not null)
-                _read ??= HostConnector.OnOwnThread(() => ZooConfig.ReadMembers(file));
+            _read ??= HostConnector.OnOwnThread(() => ZooConfig.ReadMembers(file));
             await Task.Delay(Interval);
-            Put(OperatorRequest.ConfirmAddresses, links.ReachedServers());
-            Put(OperatorRequest.WantMembers, (await TakeMembers())?.Encode());
+            var wanted = (await TakeMembers())?.Encode();
+            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.WantMembers, new ReadOnlySpan<byte>(wanted)));
         }
     }
 
@@ -56,6 +52,4 @@ internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<Que
         // members.
         return Equals(former, LastRead) ? LastRead : null;
     }
-
-    private void Put(OperatorRequest request, ReadOnlySpan<byte> bytes) => mailbox.PutUrgent(QueuedInput.Of(request, bytes));
 }

@@ -30,7 +30,7 @@ internal sealed class HostReporter(
     /// <summary>The control socket for administrative commands; null if the server has none.</summary>
     public ControlSocket? Control { get; set; }
 
-    /// <summary>Reads the desired member list for the autopilot; null if the autopilot is disabled.</summary>
+    /// <summary>Reads the desired member list for the autopilot; null if there is no members file.</summary>
     public AutopilotInputs? Autopilot { get; set; }
 
     /// <summary>Retires the files of the ZooKeeper that this server has replaced.</summary>
@@ -137,6 +137,8 @@ internal sealed class HostReporter(
             alarm.Update(examined);
             if (links is null)
                 continue;
+            // Sent from here, because the kernel thread is about to be woken anyway.
+            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.ConfirmAddresses, new ReadOnlySpan<byte>(links.ReachedServers())));
             var status = WithFactsOfKernel(examined);
             lock (_gate)
                 _status = status;
@@ -232,6 +234,7 @@ internal sealed class HostReporter(
             CannotWrite = _cannotWrite,
             CannotCreate = obstacle is not null || _free < options.Settings.SegmentBytes,
             Limits = LimitsOf(options),
+            AcceptsNewDisks = options.Settings.AcceptsNewDisks,
         };
     }
 

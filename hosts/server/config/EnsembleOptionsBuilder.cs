@@ -32,10 +32,17 @@ internal sealed class EnsembleOptionsBuilder
     public ConfigValue? OwnId { get; set; }
 
     /// <summary>The quorate.autopilot=true setting, kept for error messages; null if the autopilot is off.</summary>
-    public ConfigValue? Autopilot { get; set; }
+    public ConfigValue? Autopilot { get; private set; }
+    public bool AcceptsNewDisks { get; private set; } = true;
 
     /// <summary>The file from which the autopilot takes the members; null for none.</summary>
     public string? MembersFile => Autopilot is null ? null : LinesFile?.Value;
+
+    public void SetAutopilot(ConfigValue value)
+    {
+        AcceptsNewDisks = value.Boolean();
+        Autopilot = AcceptsNewDisks ? value : null;
+    }
 
     /// <summary>This server's own line; null if there are no server lines, and before <see cref="Resolve"/>.</summary>
     public ServerLine? Own { get; private set; }

@@ -185,6 +185,7 @@ internal sealed class ServerOptionsBuilder
             LeaderlessTimeout = leaderless,
             StandaloneEnabled = Ensemble.StandaloneEnabled,
             Autopilot = Ensemble.Autopilot is not null,
+            AcceptsNewDisks = Ensemble.AcceptsNewDisks,
             MembersFile = Ensemble.MembersFile,
             MayFoundEnsemble = Ensemble.MayFoundEnsemble(),
             IsOwnLineStored = Ensemble.IsOwnFromFolder,

@@ -199,8 +199,18 @@ internal static class EnsembleRules
 
     private static Problem? OwnProblem(ServerStatus status)
     {
+        if (status is { Members: [], HoldsClientPorts: true })
+            return ProblemKinds.NoEnsemble.At(
+                status.Id,
+                "This server has not joined a cluster yet. Its client ports stay closed until it has connected to each running member.",
+                Wording.HowToBegin);
         if (status.Members.Count == 0)
             return ProblemKinds.NoEnsemble.At(status.Id, "This server has not joined a cluster yet.", Wording.HowToBegin);
+        if (status is { HoldsClientPorts: true, Missing: null, Restraint: not Restraint.LaxerRules })
+            return ProblemKinds.NotServing.At(
+                status.Id,
+                "The cluster has accepted this server's new disk. Its client ports stay closed until it has copied the data and serves.",
+                "If this persists, check its log and network.");
         if (status.Self is not { } self)
             return NotAMember(status);
         if (status.Leader is null && status.Members.Any(static member => member is { HasOtherEnsemble: true, Obstacle: null }))
@@ -215,8 +225,7 @@ internal static class EnsembleRules
                 "This member is not serving clients, because it would admit some that the leader would not.",
                 "Set quorate.closed and skipACL as on the other members, and restart it.");
         if (status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader)
-            return ProblemKinds.NotServing.At(
-                status.Id, "This member is not following the leader.", $"Run quorate status on member {leader.Id}.");
+            return NotFollowing(status, leader);
         if (self is { Mode: "", HasOtherDisk: false })
             return ProblemKinds.NotServing.At(
                 status.Id,
@@ -225,6 +234,17 @@ internal static class EnsembleRules
         if (self.Mode is "read-only")
             return ProblemKinds.NotServing.At(status.Id, "This member has no leader and is serving only reads.");
         return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
+    }
+
+    private static Problem NotFollowing(ServerStatus status, MemberStatus leader)
+    {
+        if (!status.IsReplaced)
+            return ProblemKinds.NotServing.At(
+                status.Id, "This member is not following the leader.", $"Run quorate status on member {leader.Id}.");
+        return ProblemKinds.NotServing.At(
+            status.Id,
+            "This member is not following the leader, which has accepted another data directory in place of this one.",
+            $"To use this one again, run this on member {leader.Id}: quorate members replace {status.Id}");
     }
 
     private static Problem NotAMember(ServerStatus status)

@@ -28,6 +28,9 @@ internal sealed record HostStatus(
     /// <summary>The server's memory usage for client connections and watches; null until it has finished recovery.</summary>
     public ClientLoad? ClientLoad { get; init; }
 
+    /// <summary>Whether the server, when it leads, accepts a member's empty disk without a command.</summary>
+    public bool AcceptsNewDisks { get; init; }
+
     /// <summary>The server's peer links with unusually slow round trips, from <see cref="Server.DegradedLinks"/>.</summary>
     public IReadOnlyList<DegradedLink>? DegradedLinks { get; init; }
 

@@ -86,6 +86,8 @@ internal static class MemberRules
         { HasOtherEnsemble: true } => Describe(
             ProblemKinds.OtherEnsemble, member, "belongs to another cluster and does not count toward the quorum.",
             "Check its address, and run quorate status on its machine."),
+        // While a replacement copies the log, it sees member lists from before it was accepted. EnsembleRules reports its state.
+        { HasOtherDisk: true } when member.Id == status.Id && status.HoldsClientPorts => null,
         { HasOtherDisk: true, HasNoDiskId: true } => Describe(
             ProblemKinds.OtherDisk, member, "does not count toward the quorum until a leader has recorded its data directory.",
             "That happens automatically. If this persists, check that the other members have a leader, and that it can reach this one."),
@@ -132,7 +134,7 @@ internal static class MemberRules
 
     /// <summary>
     /// Returns the advice for a member that is running with a different data directory. Suggests quorate members replace only if there is a
-    /// leader that could accept the new directory.
+    /// leader that could accept the new directory, but will not do so by itself.
     /// </summary>
     private static string AdviceForOtherDisk(MemberStatus member, ServerStatus status)
     {
@@ -142,6 +144,10 @@ internal static class MemberRules
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
         if (lacksLeader)
             return Mount;
+        var leaderAccepts = status.Members.Any(it => it.Id == status.Leader && it.Host is { AcceptsNewDisks: true });
+        var awaitsAbsentMember = status.Members.Any(static it => it is { HasNoDiskId: true, IsConnected: false });
+        if (member.IsEmpty && leaderAccepts && !awaitsAbsentMember)
+            return "The leader is about to accept the new one. If this persists, run quorate status on the leader.";
         var place = member.Id == status.Id ? " from another member" : "";
         return $"{Mount} If it is lost, accept the new one{place}: quorate members replace {member.Id}";
     }

@@ -20,6 +20,12 @@ internal sealed record MemberStatus
     /// <summary>Whether the server with this id is running on a different data directory than the member had.</summary>
     public bool HasOtherDisk { get; init; }
 
+    /// <summary>Whether the server with this id has not joined a cluster.</summary>
+    public bool IsEmpty { get; init; }
+
+    /// <summary>Whether the leader has accepted a new disk for this member in the last few minutes, without a command.</summary>
+    public bool IsJustAccepted { get; init; }
+
     /// <summary>Whether no data directory is recorded for the member yet, for example because it was added while it was down.</summary>
     public bool HasNoDiskId { get; init; }
 

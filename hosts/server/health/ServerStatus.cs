@@ -67,6 +67,14 @@ internal sealed record ServerStatus
     [JsonIgnore]
     public Restraint Restraint { get; init; }
 
+    /// <inheritdoc cref="EnsembleReport.HoldsClientPorts"/>
+    [JsonIgnore]
+    public bool HoldsClientPorts { get; init; }
+
+    /// <inheritdoc cref="EnsembleReport.IsReplaced"/>
+    [JsonIgnore]
+    public bool IsReplaced { get; init; }
+
     /// <summary>This server's own entry in <c>Members</c>; null if it is not a member of a cluster.</summary>
     [JsonIgnore]
     public MemberStatus? Self => Members.FirstOrDefault(member => member.Id == Id);

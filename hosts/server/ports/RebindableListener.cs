@@ -118,13 +118,35 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         return _misnamed?.IsSameAs(_address) == true ? new(PortFaultKind.NameMoved, _address, address) : null;
     }
 
-    /// <summary>Begins to accept connections.</summary>
+    /// <summary>Begins to accept connections, unless it already does.</summary>
     public void Run()
     {
         lock (_gate)
         {
+            if (_isRunning || _isDisposed)
+                return;
             _isRunning = true;
-            _ = _current?.Run();
+            try
+            {
+                _current?.Open();
+                _ = _current?.Run();
+            }
+            catch (StartRefusedException)
+            {
+                Rebind();   // which reports the problem, and retries
+            }
+        }
+    }
+
+    /// <summary>Stops accepting connections until the next <see cref="Run"/>. A socket cannot stop listening, so it is replaced.</summary>
+    public void Pause()
+    {
+        lock (_gate)
+        {
+            if (!_isRunning)
+                return;
+            _isRunning = false;
+            Rebind();
         }
     }
 
@@ -154,6 +176,13 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             _isDisposed = true;
             _current?.Dispose();
         }
+    }
+
+    private void Rebind()
+    {
+        _current?.Dispose();
+        (_current, _address, _isStale) = (null, null, true);
+        Move(_wanted!, mayBeSwapped: false);
     }
 
     private async Task MoveToWanted()
@@ -258,6 +287,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
                 listener.Dispose();
                 return;
             }
+            if (_isRunning)
+                listener.Open();
             _current?.Dispose();
             _current = listener;
             _address = address;

@@ -18,7 +18,7 @@ internal sealed class ServerListeners(
     private readonly RebindableListener? _secureClients = options.SecureClients is null ? null : new(at => clients(at, true), log);
     private MemberList? _list;
     private string? _disagreement;
-    private bool _isBound;
+    private bool _isBound, _acceptsClients, _holdsClients;
 
     /// <summary>The endpoints for clients: plain, then TLS.</summary>
     public IReadOnlyList<IPEndPoint> Clients =>
@@ -95,10 +95,30 @@ internal sealed class ServerListeners(
 
     public void AcceptPeers() => _peers?.Run();
 
+    /// <summary>Opens the client ports as soon as they are not held.</summary>
     public void AcceptClients()
     {
-        _clients?.Run();
-        _secureClients?.Run();
+        lock (_gate)
+        {
+            _acceptsClients = true;
+            HoldClients(_holdsClients);
+        }
+    }
+
+    /// <summary>Sets whether the client ports refuse connections. They stay bound either way. Does not wait.</summary>
+    public void HoldClients(bool holds)
+    {
+        lock (_gate)
+        {
+            _holdsClients = holds;
+            if (!_acceptsClients)
+                return;
+            foreach (var listener in new[] { _clients, _secureClients })
+                if (holds)
+                    listener?.Pause();
+                else
+                    listener?.Run();
+        }
     }
 
     /// <summary>Moves the listeners to the ports in a new member list. Does not wait.</summary>

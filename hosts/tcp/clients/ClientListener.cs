@@ -26,6 +26,7 @@ internal sealed class ClientListener(
     private static readonly TimeSpan TlsSilenceMax = TimeSpan.FromSeconds(3);
 
     private readonly int _backlogMax = backlog < 0 ? int.MaxValue : Math.Max(1, backlog);
+    private readonly ListenAddress _address = address;
 
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
@@ -41,6 +42,12 @@ internal sealed class ClientListener(
     private TimeSpan Timeout => services.Gate.Limits.Timeout;
 
     private TimeSpan SilenceMax => NeedsTls && TlsSilenceMax < Timeout ? TlsSilenceMax : Timeout;
+
+    public override void Open()
+    {
+        if (_address.IsOnlyReserved)
+            OpenReserved(_address, _backlogMax);
+    }
 
     public override async Task Run()
     {

@@ -29,7 +29,7 @@ internal sealed class BatchRunner : IBatchRunner
     private IReadOnlyList<EnsembleMember> _contacts = [];
     private readonly bool _waitsForOthers;
     private MemberList? _list;
-    private bool _clientsWait;
+    private bool _clientsWait, _holdsClientPorts;
 
     /// <summary>Wires the kernel to the host's disk threads, peer links and client services.</summary>
     /// <remarks>
@@ -60,6 +60,9 @@ internal sealed class BatchRunner : IBatchRunner
 
     /// <summary>Collects garbage between batches; null if the heap belongs to an application that embeds the server.</summary>
     public HeapSweeper? Sweeper { get; init; }
+
+    /// <summary>Called when <see cref="Server.HoldsClientPorts"/> changes. It must not block.</summary>
+    public Action<bool>? HoldClientPorts { get; init; }
 
     /// <summary>
     /// Whether the stored member list has other voters, but this server is configured as standalone and so cannot reach them.
@@ -97,6 +100,8 @@ internal sealed class BatchRunner : IBatchRunner
         Flush();
         _memory.Enforce(_server, _scheduler.QueuedBytes, now.Instant);
         UpdateMembers();
+        if (_holdsClientPorts != _server.HoldsClientPorts)
+            HoldClientPorts?.Invoke(_holdsClientPorts = !_holdsClientPorts);
         Sweeper?.SweepIfDue();
         if (isServing)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);

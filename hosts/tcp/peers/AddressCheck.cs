@@ -97,7 +97,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     {
         { } linked when linked != _foundProcess => new(address, PeerFaults.Describe(PeerFault.DuplicateId), null, PeerFault.DuplicateId),
         null when slot.WithWrongSecret == _foundProcess =>
-            new(address, PeerFaults.Describe(PeerFault.SecretMismatch), PeerFaults.ShareSecret),
+            new(address, PeerFaults.Describe(PeerFault.SecretMismatch), PeerFaults.ShareSecret, PeerFault.SecretMismatch),
         _ => null,
     };
 

@@ -48,6 +48,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Whether a port for clients at 127.0.0.1 also listens on ::1, because localhost can mean either.</summary>
     internal bool HasBothLoopbacks { get; init; }
 
+    /// <summary>Whether a socket is only bound, so that it refuses connections until <see cref="ReservedPort.Open"/> is called.</summary>
+    internal bool IsOnlyReserved { get; init; }
+
     /// <summary>The cached result of <see cref="LookUp"/>; null to let <see cref="Bind(int)"/> resolve the host.</summary>
     internal IPAddress[]? Found { get; init; }
 
@@ -216,17 +219,24 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             socket.Bind(new IPEndPoint(address, Port));
             if (LocalNames.IsForeign(address))
                 throw new SocketException((int)SocketError.AddressNotAvailable);
-            socket.Listen(backlog < 0 ? int.MaxValue : Math.Max(1, backlog));
+            if (IsOnlyReserved)
+                ReservedPort.Keep(socket);
+            else
+                socket.Listen(backlog < 0 ? int.MaxValue : Math.Max(1, backlog));
             return socket;
         }
         catch (SocketException e)
         {
             socket.Dispose();
-            if (e.SocketErrorCode is SocketError.AddressAlreadyInUse)
-                throw PortInUse(address, e);
-            throw new StartRefusedException(DescribeBindFailure(e), e);
+            throw Refusal(address, e);
         }
     }
+
+    /// <summary>Describes a failure to bind the given IP address, or to listen on it.</summary>
+    internal StartRefusedException Refusal(IPAddress address, SocketException failure) =>
+        failure.SocketErrorCode is SocketError.AddressAlreadyInUse
+            ? PortInUse(address, failure)
+            : new(DescribeBindFailure(failure), failure);
 
     private string DescribeBindFailure(SocketException failure) => failure.SocketErrorCode switch
     {

@@ -48,10 +48,21 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
     /// <summary>Whether this server rejected the peer's certificate, rather than the other way around.</summary>
     public bool IsOwnRejection { get; init; }
 
+    /// <summary>Whether the TLS handshake failed because of a certificate or the TLS settings.</summary>
+    public bool IsOfTls { get; init; }
+
+    /// <summary>
+    /// Whether a server that may be the expected member has answered, and one side has rejected the other. A closed connection does not
+    /// show that, because a proxy closes connections too when nothing runs behind it.
+    /// </summary>
+    public bool IsRejection =>
+        IsOfTls || Fault is PeerFault.UnexpectedTls or PeerFault.VersionMismatch or PeerFault.SecretMissing or PeerFault.SecretMismatch
+            or PeerFault.WrongCertificate or PeerFault.TooManyHandshakes;
+
     /// <summary>Converts the exception from a failed connection attempt into a reason and a remedy.</summary>
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
-        e is InvalidCredentialException ? new(address, e.Message, PeerFaults.RenewCertificate) { IsOwnRejection = true }
-        : e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
+        e is InvalidCredentialException ? new(address, e.Message, PeerFaults.RenewCertificate) { IsOwnRejection = true, IsOfTls = true }
+        : e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls) { IsOfTls = true }
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
         : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
             : "it is not responding", null)

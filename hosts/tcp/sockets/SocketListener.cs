@@ -10,6 +10,8 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
 
     public IPEndPoint Local { get; } = (IPEndPoint)sockets[0].LocalEndPoint!;
 
+    public virtual void Open() { }
+
     public abstract Task Run();
 
     public void Dispose() => Array.ForEach(sockets, static socket => socket.Dispose());
@@ -23,6 +25,20 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
     /// cannot force a collision.
     /// </summary>
     public static ulong KeyOf(IPAddress address) => (uint)HashCode.Combine(address);
+
+    /// <summary>Starts to listen on the sockets, which were bound to <paramref name="address"/> and only reserved.</summary>
+    protected void OpenReserved(ListenAddress address, int backlog)
+    {
+        try
+        {
+            Array.ForEach(sockets, socket => ReservedPort.Open(socket, backlog));
+        }
+        catch (SocketException e)
+        {
+            Dispose();
+            throw address.Refusal(Local.Address, e);
+        }
+    }
 
     /// <summary>Accepts connections and passes each to <paramref name="admit"/>, until the listener is disposed.</summary>
     protected Task Accept(Action<Socket> admit) => Task.WhenAll(sockets.Select(socket => Accept(socket, admit)));

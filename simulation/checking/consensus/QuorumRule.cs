@@ -26,7 +26,6 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     private readonly Leadership?[] _leaderships = new Leadership?[world.Scenario.Servers];
     private readonly List<(Leadership Leadership, TrueTime End)> _ended = [];
     private readonly LogPosition[] _checkedEnds = new LogPosition[world.Scenario.Servers];
-    private readonly bool _changesMembers = world.Scenario.ChangesMembers;
 
     /// <summary>Returns whether any member that led at or after the given time has had responses from a quorum since then.</summary>
     public bool HasMajorityRespondedSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveResponded(it, since))
@@ -55,7 +54,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     {
         if (_hasNewLog[member.Id.Value])
             CheckMembership(member);
-        if (_changesMembers && member.Leads)
+        if (world.MayHaveChangedMembership && member.Leads)
             CheckChange(member);
         if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _respondedIn[world.NodeOf(to)] < member.Term
             && Heartbeat.Read(frame[PeerCodec.HeaderBytes..]).Commit > LogIndex.Zero)

@@ -34,14 +34,15 @@ internal sealed class Availability(World world) : Checker
     public TrueTime LastFault { get => _isPartitioned ? world.Now : field; private set; }
 
     /// <summary>
-    /// Returns whether the given server is expected to serve clients: it can start, and the membership lists it with its current disk.
+    /// Returns whether the given server is expected to serve clients: it can start, and the membership lists it with its current disk,
+    /// or the leader must accept that disk.
     /// </summary>
     public bool MustServe(MemberComputer server)
     {
         if (server.IsGivenUp || _membership.Find(server.Id) is not { } listed)
             return false;
         var isDiskKnown = listed.DiskId != 0 && server is { IsUp: true, IsReading: false };
-        return !isDiskKnown || listed.Matches(server.Server!.Identity.DiskId);
+        return !isDiskKnown || listed.Matches(server.Server!.Identity.DiskId) || world.Replacements.MustBeAccepted(server, _membership);
     }
 
     /// <summary>

@@ -442,14 +442,14 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private void ArriveAtMember(Segment kind, PooledBytes bytes)
     {
-        if (kind == Segment.Dial && member.IsListening && member.Gate!.IsBacklogFull)
+        if (kind == Segment.Dial && member.AcceptsClients && member.Gate!.IsBacklogFull)
         {
             _routes[1]?.Arrived("the backlog is full");
             world.Events.Add(world.Now + DialRetry, this, DialAgain);
             return;
         }
-        _routes[1]?.Arrived(_open[1] || (kind == Segment.Dial && member.IsListening) ? null : "not connected");
-        if (kind == Segment.Dial && member.IsListening)
+        _routes[1]?.Arrived(_open[1] || (kind == Segment.Dial && member.AcceptsClients) ? null : "not connected");
+        if (kind == Segment.Dial && member.AcceptsClients)
         {
             _open[1] = true;
             _processNumber = member.ProcessNumber;

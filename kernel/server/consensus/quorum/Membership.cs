@@ -8,6 +8,10 @@ namespace Quorate.Kernel.Consensus;
 internal readonly record struct DiskReplacements(uint Count, WallTime Last)
 {
     public const int Bytes = sizeof(uint) + sizeof(long);
+
+    /// <summary>Returns whether the last replacement is within the given time of <paramref name="now"/>, on either side.</summary>
+    public bool IsWithin(TimeSpan time, WallTime now) =>
+        Count > 0 && Math.Abs((double)now.Milliseconds - Last.Milliseconds) < time.TotalMilliseconds;
 }
 
 /// <summary>A member of the ensemble and its addresses. The kernel compares and stores addresses; only hosts parse them.</summary>
@@ -29,8 +33,8 @@ internal sealed record Member(ServerId Id, string PeerAddress = "", string Clien
     public const ulong AnyDiskId = 0x414E_5942_4952_5448;
 
     /// <summary>
-    /// How often and when the autopilot last replaced this member's disk. It is stored in the membership so that the rate limit on disk
-    /// replacements survives leader changes and restarts.
+    /// How often and when the autopilot last replaced this member's disk. It is stored in the membership so that every member knows it,
+    /// even after a restart.
     /// </summary>
     public DiskReplacements Replacements { get; init; }
 

@@ -11,7 +11,7 @@ internal sealed class AdminParts
         Reporter = new(context, View, membership.NonMembers, membership.Bootstrap);
         Upgrade = new(context.Raft, context.HardState, context.Trace, lifecycle, Reporter);
         Shutdown = new(context, lifecycle, snapshots.Checkpointer);
-        Requests = new(context, proposals, snapshots, autopilot, takeover, Shutdown, Reporter, Upgrade);
+        Requests = new(context, proposals, snapshots, membership.Search, autopilot, takeover, Shutdown, Reporter, Upgrade);
     }
 
     public AdminView View { get; }

@@ -42,7 +42,7 @@ internal sealed class AdminView(
     {
         get
         {
-            if (!context.Settings.Autopilot)
+            if (!context.Settings.AcceptsNewDisks || context.Settings.Ensemble.Count == 0)
                 return null;
             var count = 0L;
             foreach (var member in _raft.AppliedMembership.Members)

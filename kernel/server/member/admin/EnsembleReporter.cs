@@ -13,6 +13,9 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     private const int HeaderBytes = 3 * sizeof(ulong) + 3 * sizeof(uint);
     public const int HostReportBytesMax = 16 << 10;
 
+    /// <summary>How long a disk counts as just accepted: long enough for an operator to run the command that would have done it.</summary>
+    private static readonly TimeSpan JustAcceptedTime = TimeSpan.FromMinutes(10);
+
     private readonly Raft _raft = context.Raft;
     private readonly MemberState?[] _responses = new MemberState?[byte.MaxValue + 1];
     // The last host report on each peer's current link. Unlike the responses, these survive a new status query.
@@ -152,6 +155,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Term = _raft.Term,
             Missing = admin.Missing,
             JoinObstacle = bootstrap.Obstacle,
+            HoldsClientPorts = bootstrap.HoldsClientPorts,
+            IsReplaced = members.Exists(it => it is { State.Mode: "leader" } && bootstrap.ListsOtherDisk(it.Member.Id)),
             FailuresSurvived = leader is null ? null : FailuresSurvived(members),
             Used = admin.StateSize,
             Limits = admin.StateLimits,
@@ -235,7 +240,9 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             IsConnected = isConnected,
             SharesDiskIdWith = _raft.Membership.Members.Find(it => HaveOneDiskId(it, member))?.Id,
             HasOtherDisk = isConnected && member.HasOtherDisk(current),
+            IsEmpty = sender is { Ensemble: 0, DiskId: not 0 },
             HasNoDiskId = member.DiskId == 0,
+            IsJustAccepted = member.Replacements.IsWithin(JustAcceptedTime, context.Now.Wall),
             HasOtherEnsemble = sender.Ensemble != 0 ? !_raft.Recognizes(member.Id, sender)
                 : leader is not null && sender.DiskId != member.DiskId && bootstrap.HasInitialState(member.Id),
             IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Carries out the requests of an operator.</summary>
 internal sealed class OperatorRequests(
-    ServerContext context, ProposalParts proposals, SnapshotParts snapshots, AutopilotParts autopilot, TakeoverParts takeover,
-    Shutdown shutdown, EnsembleReporter reporter, FormatUpgrade upgrade)
+    ServerContext context, ProposalParts proposals, SnapshotParts snapshots, ClusterSearch search, AutopilotParts autopilot,
+    TakeoverParts takeover, Shutdown shutdown, EnsembleReporter reporter, FormatUpgrade upgrade)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -53,6 +53,9 @@ internal sealed class OperatorRequests(
                 break;
             case OperatorRequest.ConfirmAddresses:
                 autopilot.Newcomers.Reached(bytes);
+                break;
+            case OperatorRequest.ReportAbsent when bytes is [var peer]:
+                search.FoundAbsent(new(peer));
                 break;
             case OperatorRequest.CommitUpgrade:
                 upgrade.Commit(effects);

@@ -13,9 +13,11 @@ namespace Quorate.Kernel.Members;
 internal sealed class Autopilot(
     ServerContext context, Lifecycle lifecycle, MemberSurvey survey, Newcomers newcomers, Reconfigurer reconfigurer, Contacts contacts)
 {
+    /// <summary>A member that loses its disk twice within this time probably has no persistent volume.</summary>
+    private static readonly TimeSpan RepeatedLossTime = TimeSpan.FromHours(1);
+
     private readonly Raft _raft = context.Raft;
-    private readonly AutopilotRules _rules = new(context.Settings, context.Raft, context.Clock, survey, newcomers);
-    private readonly bool[] _isRefusalLogged = new bool[byte.MaxValue + 1];
+    private readonly AutopilotRules _rules = new(context.Settings, context.Raft, survey, newcomers);
     private Term _surveyTerm;
     private Instant _surveyEnd;
     private Membership? _agreed;
@@ -34,7 +36,23 @@ internal sealed class Autopilot(
     /// </summary>
     public IReadOnlyList<Member> Moved { get; private set; } = [];
 
-    private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && lifecycle.IsServing;
+    /// <summary>Whether the leader surveys the servers. By default, it does so only while there is a disk to accept.</summary>
+    private bool IsActive => _raft.IsEstablishedLeader && lifecycle.IsServing && (context.Settings.Autopilot || HasDiskToAccept);
+
+    /// <summary>Whether an empty server is connected under the id of a member that has another disk.</summary>
+    private bool HasDiskToAccept
+    {
+        get
+        {
+            if (!context.Settings.AcceptsNewDisks)
+                return false;
+            var members = _raft.Membership.Members;
+            for (var i = 0; i < members.Count; i++)
+                if (members[i].DiskId != 0 && newcomers.HasNewDisk(members[i], context.Links.SenderOf(members[i].Id)))
+                    return true;
+            return false;
+        }
+    }
 
     /// <summary>
     /// Whether the autopilot's last membership change has just completed. The next one is then planned immediately, because a server that
@@ -66,6 +84,7 @@ internal sealed class Autopilot(
 
     private void Forget()
     {
+        _surveyTerm = default;
         _agreed = null;
         _planned = null;
         _hasBegunChange = false;
@@ -92,7 +111,8 @@ internal sealed class Autopilot(
         if (_agreed is not null)
             ReportMovedMembers(_agreed);
         foreach (var member in _raft.Membership.Members)
-            UpdateDisk(member);
+            if (_rules.IsHeardByAny(member))
+                newcomers.Restart(member.Id);
         if (!reconfigurer.IsIdle || _rules.Plan(KeepsUp) is not { } change || !reconfigurer.TryAppendBarrier())
             return;
         _planned = change;
@@ -109,19 +129,6 @@ internal sealed class Autopilot(
         Moved = moved;
     }
 
-    private void UpdateDisk(Member member)
-    {
-        if (_rules.IsHeardByAny(member))
-            newcomers.Restart(member.Id);
-        var isRefused = member.DiskId != 0 && newcomers.HasStableNewDisk(member) && _rules.IsRateLimited(member);
-        if (isRefused && !_isRefusalLogged[member.Id.Value])
-            context.Trace.Log(LogSeverity.Warning, 0,
-                $"Member {member.Id} has lost its data again within {(int)context.Settings.ReplacementInterval.TotalMinutes} minutes, "
-                + "so autopilot is waiting out that interval. Check that its data directory is on a persistent volume. "
-                + $"To readmit it now: quorate members replace {member.Id}");
-        _isRefusalLogged[member.Id.Value] = isRefused;
-    }
-
     private void Begin(PlannedChange change)
     {
         var current = _raft.Membership;
@@ -129,11 +136,15 @@ internal sealed class Autopilot(
             return;
         _planned = null;
         _hasBegunChange = true;
-        if (change.Replaced == default)
+        if (current.Find(change.Replaced) is not { } replaced)
             context.Trace.Log(LogSeverity.Information, 0, $"Autopilot is changing the cluster from {current} to {change.Next}.");
+        else if (replaced.Replacements.IsWithin(RepeatedLossTime, context.Now.Wall))
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"Member {replaced.Id} lost its data again within an hour. Autopilot is accepting its new disk. "
+                + "Check that its data directory is on a persistent volume.");
         else
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"Member {change.Replaced} lost its data. Autopilot is accepting its new disk. Find out what happened to the old one.");
+                $"Member {replaced.Id} lost its data. Autopilot is accepting its new disk. Find out what happened to the old one.");
     }
 
     private bool KeepsUp(Member server) =>

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
 
 /// <summary>The rules that decide when the autopilot may replace a disk, or change members and roles. They have no side effects.</summary>
-internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock clock, MemberSurvey survey, Newcomers newcomers)
+internal sealed class AutopilotRules(Settings settings, Raft raft, MemberSurvey survey, Newcomers newcomers)
 {
     private Membership Current => raft.Membership;
 
@@ -23,14 +23,6 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
             return PlanReplacement(Current, works);
         return PlanReduction(wanted, works) ?? PlanReplacement(wanted, works)
             ?? PlanAddition(wanted, works) ?? PlanPromotion(wanted, works);
-    }
-
-    /// <summary>Returns whether the disk of a member was replaced too recently for another replacement.</summary>
-    public bool IsRateLimited(Member member)
-    {
-        // Use the absolute difference, so that a far-future timestamp from a wrong clock does not block replacements until that date.
-        var passed = Math.Abs((double)clock.Now.Wall.Milliseconds - member.Replacements.Last.Milliseconds);
-        return member.Replacements.Count > 0 && passed < settings.ReplacementInterval.TotalMilliseconds;
     }
 
     /// <summary>Returns whether any member reports a link to the given member that may still be using its registered disk.</summary>
@@ -52,8 +44,7 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
     {
         if (member.DiskId == 0)
             return false;   // no disk is registered for this member, so the leader accepts its next disk anyway
-        var hasLostDisk = newcomers.HasStableNewDisk(member) && !IsHeardByAny(member);
-        return hasLostDisk && !IsRateLimited(member);
+        return settings.AcceptsNewDisks && newcomers.HasStableNewDisk(member) && !IsHeardByAny(member);
     }
 
     /// <summary>

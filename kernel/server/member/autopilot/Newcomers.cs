@@ -58,6 +58,10 @@ internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap b
 
     public bool IsAtAddress(ServerId id) => _isAtAddress[id.Value];
 
+    /// <summary>Returns whether the given server is empty, and is not the one that is registered for the member.</summary>
+    public bool HasNewDisk(Member member, in PeerIdentity server) =>
+        server.Ensemble == 0 && member.HasOtherDisk(server) && !bootstrap.HasInitialState(member.Id);
+
     /// <summary>
     /// Returns whether the server at the given member's address has been running with a new, empty disk for at least
     /// <c>NewDiskStableTime</c>.
@@ -65,7 +69,7 @@ internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap b
     public bool HasStableNewDisk(Member member)
     {
         var period = _periods[member.Id.Value];
-        var isNewDisk = period.DiskId != 0 && period.DiskId != member.DiskId && !bootstrap.HasInitialState(member.Id);
+        var isNewDisk = HasNewDisk(member, new(Ensemble: 0, period.DiskId));
         return isNewDisk && IsRecent(period) && period.Last - period.First >= settings.NewDiskStableTime;
     }
 

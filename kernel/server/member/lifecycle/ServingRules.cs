@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
@@ -90,6 +91,9 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle, A
 
     private void LogStanding(Standing standing)
     {
+        // While a replacement copies the log, it applies memberships from before it was accepted.
+        if (standing is not Standing.Member && !_raft.IsMember && context.HardState.Has(DiskMarks.Replacement))
+            return;
         var cluster = $"the cluster (members: {_raft.AppliedMembership})";
         var text = standing switch
         {

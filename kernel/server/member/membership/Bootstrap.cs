@@ -10,7 +10,8 @@ namespace Quorate.Kernel.Members;
 /// uses the same hello messages to find the ensemble again.
 /// </summary>
 internal sealed class Bootstrap(
-    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
+    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers, ClusterSearch search,
+    Replacement replacement)
 {
     private const string OnlyJoins = "Waiting for a cluster to accept this server. It will not bootstrap one. If this persists, run "
         + "quorate status on a member. Only if no cluster exists yet, set quorate.founders on all servers and restart them.";
@@ -22,7 +23,8 @@ internal sealed class Bootstrap(
     // By peer id: why its last hello did not let this server join or form a cluster.
     private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];
     private readonly bool[] _hasInitialState = new bool[byte.MaxValue + 1];
-    private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned;
+    private readonly bool[] _listsOtherDisk = new bool[byte.MaxValue + 1];
+    private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned, _hasLoggedLoss;
 
     /// <summary>
     /// Why this server cannot join or form a cluster with its connected peers, and the remedy; null if there is no obstacle.
@@ -33,10 +35,25 @@ internal sealed class Bootstrap(
         {
             if (lifecycle.IsInEnsemble)
                 return null;
-            var obstacle = Array.Find(_obstacles, static obstacle => obstacle is not null);
-            return obstacle is null && !_settings.MayFoundEnsemble ? OnlyJoins : obstacle;
+            if (Array.Find(_obstacles, static obstacle => obstacle is not null) is { } obstacle)
+                return obstacle;
+            if (IsEmptyReplacement)
+                return Replacement.LacksCluster;
+            return _settings.MayFoundEnsemble ? null : OnlyJoins;
         }
     }
+
+    /// <summary>
+    /// Whether the host must keep the client ports closed. Automation takes an open port as the signal to replace the next machine, or to
+    /// start the next member of a new cluster.
+    /// </summary>
+    public bool HoldsClientPorts => _agreement is null ? replacement.IsPending : IsEmptyReplacement || (IsEmpty && search.IsUnderWay);
+
+    /// <summary>Whether this server belongs to no cluster, and neither holds nor awaits an initial state.</summary>
+    private bool IsEmpty => _agreement?.OwnStatus == BootstrapStatus.Empty;
+
+    /// <summary>Whether an empty cluster with this server would pass for one that had data.</summary>
+    private bool IsEmptyReplacement => IsEmpty && replacement.IsPending;
 
     /// <summary>When the next hello messages are due.</summary>
     public Instant HelloAt { get; private set; } = Instant.Never;
@@ -45,6 +62,9 @@ internal sealed class Bootstrap(
     /// Returns whether the given peer, which is in no cluster yet, holds or awaits restored or imported data for a new cluster.
     /// </summary>
     public bool HasInitialState(ServerId peer) => _hasInitialState[peer.Value];
+
+    /// <summary>Returns whether the membership in the given peer's last hello has another disk under this member's id.</summary>
+    public bool ListsOtherDisk(ServerId peer) => _listsOtherDisk[peer.Value];
 
     /// <summary>
     /// Starts bootstrap on a server that belongs to no cluster: it contacts its peers to form a new cluster or join theirs.
@@ -64,7 +84,10 @@ internal sealed class Bootstrap(
         var what = _agreement.OwnStatus.HoldsImage ? "The data directory holds an initial state"
             : promised != LogPosition.Start ? "The data directory is empty, and another member holds the initial state"
             : "The data directory is empty";
-        if (_settings.MayFoundEnsemble)
+        search.Begin();
+        if (IsEmptyReplacement)
+            _trace.Log(LogSeverity.Information, 0, $"{what}. {Replacement.LacksCluster}");
+        else if (_settings.MayFoundEnsemble)
             _trace.Log(LogSeverity.Information, 0,
                 $"{what}. Waiting until members {_agreement.Missing} report empty data directories"
                 + $"{(_agreement.OwnStatus.HoldsImage ? "" : " too")}, or a cluster accepts this member.");
@@ -88,22 +111,26 @@ internal sealed class Bootstrap(
     }
 
     /// <summary>
-    /// Sends a hello with this server's identity. During bootstrap, nothing is sent until the disk id is durable, so that the announced id
-    /// survives a restart.
+    /// Sends a hello with this server's identity. During bootstrap, nothing is sent until the disk id and the marks are durable, so that
+    /// the announcement still holds after a restart.
     /// </summary>
     private void SendHello(ServerId to, Effects effects)
     {
         addresses.Ask(to, effects);
-        Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
         if (lifecycle.IsInEnsemble)
         {
             new MemberHello(_raft.AnnouncedEnd, _raft.Membership).Write(context.Links.Body);
             context.Links.Send(to, PeerKind.Hello, context.Links.Body.Written, effects);
         }
-        else if (context.HardState.IsDurable(HardStateChange.Start))
-            effects.Send(to, PeerCodec.Write(
-                effects, PeerKind.Hello, new(0, context.HardState.State.DiskId), term: default,
-                _agreement!.WriteHello(body, _settings.NewestFormat)));
+        else if (context.HardState.IsDurable(HardStateChange.Start) && context.HardState.IsDurable(HardStateChange.Marks))
+            SendBootstrapHello(to, context.HardState.State.DiskId, IsEmptyReplacement, effects);
+    }
+
+    private void SendBootstrapHello(ServerId to, ulong diskId, bool isReplacement, Effects effects)
+    {
+        Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
+        var hello = _agreement!.WriteHello(body, _settings.NewestFormat, isReplacement);
+        effects.Send(to, PeerCodec.Write(effects, PeerKind.Hello, new(0, diskId), term: default, hello));
     }
 
     /// <summary>
@@ -126,6 +153,7 @@ internal sealed class Bootstrap(
         nonMembers.Forget(peer);
         _obstacles[peer.Value] = null;
         _hasInitialState[peer.Value] = false;
+        _listsOtherDisk[peer.Value] = false;
         // The peer's last hello may be obsolete: it may since have been wiped, or may have been using the wrong server id.
         _agreement?.Forget(peer);
         if (lifecycle.IsInEnsemble)
@@ -150,6 +178,9 @@ internal sealed class Bootstrap(
                 return true;
             case PeerKind.Address:
                 AddressReceived(from, message, effects);
+                return true;
+            case PeerKind.SurveyQuery when !lifecycle.IsInEnsemble:
+                replacement.Surveyed();
                 return true;
             default:
                 return false;
@@ -184,16 +215,20 @@ internal sealed class Bootstrap(
         _obstacles[from.Value] = null;
         if (message.Sender.Ensemble == 0)
         {
+            // A hello without a disk id only withdraws an earlier one. The peer's answer is still to come.
+            if (message.Sender.DiskId != 0)
+                search.Answered(from);
             if (_settings.MayFoundEnsemble && BootstrapAgreement.TryRead(message.Body, out var hello))
                 BootstrapHelloReceived(from, message.Sender.DiskId, hello, effects);
             return;
         }
         if (MemberHello.Read(message.Body) is not { Membership: { } membership })
             return;
+        search.Answered(from);
         var isListed = membership.Find(_settings.Id)?.DiskId == context.HardState.State.DiskId;
         if (!isListed || !MayJoin(message.Sender.Ensemble, membership))
         {
-            Decline(from, membership);
+            Decline(from, membership, effects);
             return;
         }
         // Adopt the sender's term. Only the members that bootstrap the cluster derive their first term from the clock.
@@ -205,6 +240,7 @@ internal sealed class Bootstrap(
     private void MemberHelloReceived(ServerId from, in PeerMessage message, MemberHello hello, Effects effects)
     {
         _raft.RecordMembershipOf(from, hello.Membership ?? Membership.Empty);
+        _listsOtherDisk[from.Value] = hello.Membership?.Find(_settings.Id) is { DiskId: not 0 } own && own.HasOtherDisk(_raft.Identity);
         _raft.OnHello(from, message, hello.LogEnd, effects);
         if (contacts.HasNoLeader && hello.Membership is { } heard && _raft.Recognizes(from, message.Sender))
             contacts.Heard(heard);
@@ -229,6 +265,9 @@ internal sealed class Bootstrap(
             return;
         }
         _agreement.Record(from, diskId, hello);
+        // The server that is wiped last finds no cluster any more, and can learn of it only from the other replacements.
+        if (hello.IsReplacement)
+            BecomeReplacement(effects);
         var status = hello.Status;
         if (status.Image != LogPosition.Start && _agreement.OwnStatus == BootstrapStatus.Empty)
             Promise(from, status.Image, effects);
@@ -236,7 +275,23 @@ internal sealed class Bootstrap(
             ReportAbandoned(from);
         else if (status.Image != LogPosition.Start && status.Image != _agreement.OwnStatus.Image)
             ReportTwoStates(from);
+        else if (IsEmptyReplacement && _agreement.IsComplete)
+            ReportLoss(from);
         TryStart(effects);
+    }
+
+    /// <summary>
+    /// Records that a cluster lists this server's id, if the server is empty. Its peers may still count its last hello toward a new
+    /// cluster, so it withdraws that with a hello that has no disk id.
+    /// </summary>
+    private void BecomeReplacement(Effects effects)
+    {
+        if (!IsEmpty || replacement.IsPending)
+            return;
+        replacement.Begin(effects);
+        for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
+            if (context.Links.SenderOf(peer).Ensemble == 0)
+                SendBootstrapHello(peer, diskId: 0, isReplacement: false, effects);
     }
 
     /// <summary>Processes this member's address as reported by a peer. Bootstrap may have been waiting for it.</summary>
@@ -251,6 +306,8 @@ internal sealed class Bootstrap(
     {
         if (context.HardState.IsWritten(HardStateChange.Ensemble) || !_agreement!.IsComplete
             || !context.HardState.IsDurable(HardStateChange.Start))
+            return;
+        if (IsEmptyReplacement)
             return;
         var membership = _agreement.Membership.WithAddresses(addresses.Locate);
         if (membership.Find(_settings.Id)!.PeerAddress.Length > 0)
@@ -307,10 +364,23 @@ internal sealed class Bootstrap(
         + "If its directory is not mounted, mount it and restart that member. Otherwise stop all members and move everything but myid out "
         + "of their data directories. Restore or import again on one member, unless you want an empty cluster. Only then start them.");
 
-    private void Decline(ServerId from, Membership membership)
+    private void ReportLoss(ServerId from) => ReportObstacle(from, ref _hasLoggedLoss, LogSeverity.Error,
+        "Cannot start a new cluster: all members are empty, but they have replaced the members of a cluster that had data. "
+        + "Bring back the previous data directories, or restore a backup on one member. To start an empty cluster instead, stop all "
+        + "members, move everything but myid out of their data directories, and only then start them.");
+
+    private void Decline(ServerId from, Membership membership, Effects effects)
     {
         contacts.Add(membership);
-        if (membership.Find(_settings.Id)?.DiskId == 0)
+        var listed = membership.Find(_settings.Id);
+        if (listed is not null)
+            BecomeReplacement(effects);
+        if (listed is not null && IsEmpty)
+        {
+            _obstacles[from.Value] = listed.DiskId == 0 ? Replacement.AwaitsDiskId : replacement.WaitFor(from);
+            return;
+        }
+        if (listed?.DiskId == 0)
             return;   // no warning: this server is already listed, and the leader is about to record its disk id
         var howToAdd = _settings.MembersFile is { } file
             ? $"Autopilot will add it once its line is in {file} on a majority of the voters."
@@ -321,10 +391,7 @@ internal sealed class Bootstrap(
                 + "To keep that cluster and its data, stop this member, move everything but myid out of its data directory, and start it. "
                 + $"To replace the cluster and lose its data, do that on member {from}. If more of its members are up, stop and empty "
                 + "them all before you start any. Give them all this member's server lines."
-            : membership.Find(_settings.Id) is null
-            ? $"Member {from} belongs to a cluster with members {membership}, which does not include this member. {howToAdd}"
-            : $"Member {from} belongs to a cluster where member {_settings.Id} has a different data directory. "
-                + $"Only a majority can accept this one. Run quorate status on member {from}'s host for the next steps.");
+            : $"Member {from} belongs to a cluster with members {membership}, which does not include this member. {howToAdd}");
     }
 
     /// <summary>Records why bootstrap is blocked, for status reports. Each kind of obstacle is logged only once.</summary>
@@ -339,6 +406,9 @@ internal sealed class Bootstrap(
     private void JoinEnsemble(ulong ensemble, Membership membership, Term term, uint format, string how, Effects effects)
     {
         _trace.Log(LogSeverity.Information, 0, $"{how} {membership}.");
+        // A server that starts a cluster from restored data, or waits to be added to one, takes no member's place.
+        if (!IsEmpty || membership.Find(_settings.Id) is null)
+            context.HardState.SetMark(DiskMarks.Replacement, isSet: false, effects);
         // If a promise to wait for restored data was written but never announced, no peer relies on it, so drop it.
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
         // Never lower the format version: restored data keeps its version, even if another member does not support it.
@@ -373,10 +443,13 @@ internal sealed class Bootstrap(
     public void SuperblockDurable(Effects effects)
     {
         FinishPromise(effects);
+        if (IsEmptyReplacement && !context.HardState.IsWritten(HardStateChange.Ensemble))
+            SendHelloToAll(effects);
         if (lifecycle.IsInEnsemble || !context.HardState.IsWritten(HardStateChange.Ensemble)
             || !context.HardState.IsDurable(HardStateChange.Ensemble))
             return;
         _agreement = null;
+        search.End();
         lifecycle.EnterEnsemble();
         HelloAt = Instant.Never;
         StartConsensus(context.HardState.State, wasNeverMember: true, effects);

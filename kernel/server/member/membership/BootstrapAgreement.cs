@@ -32,6 +32,8 @@ internal readonly ref struct BootstrapHello
     public required BootstrapStatus Status { get; init; }
     /// <summary>The ids and roles of the members in the sender's configuration, with which it would form a new cluster.</summary>
     public required ReadOnlySpan<byte> Members { get; init; }
+    /// <summary>Whether the sender is empty, and knows that a cluster with its id has existed.</summary>
+    public bool IsReplacement { get; init; }
 }
 
 /// <summary>
@@ -58,11 +60,17 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     private readonly uint[] _formats = new uint[byte.MaxValue + 1];
 
     /// <summary>The longest hello message of a member that belongs to no ensemble, in bytes.</summary>
-    public const int HelloBytesMax = HelloHeaderBytes + 2 * byte.MaxValue;
+    public const int HelloBytesMax = HelloHeaderBytes + 2 * (byte.MaxValue + 1);
 
     private const int HelloHeaderBytes = sizeof(uint) + BootstrapStatus.Length;
 
     private readonly byte[] _configuredMembers = RosterOf(configured);
+
+    /// <summary>
+    /// Ends the member list in a replacement's hello. No server has id 0, so a release that does not know this mark sees a list that
+    /// differs from its own, and does not count the sender either.
+    /// </summary>
+    private static ReadOnlySpan<byte> ReplacementMark => [0, 0];
 
     /// <summary>The bootstrap status that this member announces. Set it only once it is durable, because peers rely on it.</summary>
     public BootstrapStatus OwnStatus { get; set; }
@@ -142,14 +150,17 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
 
     /// <summary>
     /// Writes the hello message of a member that belongs to no ensemble: the newest format version that it supports (4 bytes), its status,
-    /// and the id and the role of each configured member (1 byte each; 1 is a voter, 2 an observer; ascending by id).
+    /// and the id and the role of each configured member (1 byte each; 1 is a voter, 2 an observer; ascending by id). A replacement
+    /// adds its mark.
     /// </summary>
-    public ReadOnlySpan<byte> WriteHello(Span<byte> into, uint newestFormat)
+    public ReadOnlySpan<byte> WriteHello(Span<byte> into, uint newestFormat, bool isReplacement = false)
     {
         var fields = new FieldWriter(into);
         fields.UInt(newestFormat);
         OwnStatus.Write(ref fields);
         fields.Bytes(_configuredMembers);
+        if (isReplacement)
+            fields.Bytes(ReplacementMark);
         return into[..fields.Length];
     }
 
@@ -160,7 +171,15 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
         if (body.Length < HelloHeaderBytes)
             return false;
         var fields = new FieldReader(body);
-        hello = new() { NewestFormat = fields.UInt(), Status = BootstrapStatus.Read(ref fields), Members = body[HelloHeaderBytes..] };
+        var members = body[HelloHeaderBytes..];
+        var isReplacement = members.EndsWith(ReplacementMark);
+        hello = new()
+        {
+            NewestFormat = fields.UInt(),
+            Status = BootstrapStatus.Read(ref fields),
+            Members = isReplacement ? members[..^ReplacementMark.Length] : members,
+            IsReplacement = isReplacement,
+        };
         return hello.NewestFormat >= FormatVersion.First;
     }
 

@@ -9,7 +9,9 @@ internal sealed class MembershipParts
         Contacts = new(context, lifecycle, proposals.PendingReconfig);
         var addresses = new AddressExchange(context.Settings, context.Raft, context.Links, lifecycle, Contacts);
         Reconfigurer = new(context, lifecycle, proposals.PendingReconfig, proposals.Proposer, NonMembers, Contacts, addresses);
-        Bootstrap = new(context, lifecycle, Contacts, addresses, NonMembers);
+        Search = new(context.Settings, context.Clock);
+        Replacement = new(context, lifecycle);
+        Bootstrap = new(context, lifecycle, Contacts, addresses, NonMembers, Search, Replacement);
     }
 
     public NonMembers NonMembers { get; }
@@ -17,6 +19,10 @@ internal sealed class MembershipParts
     public Contacts Contacts { get; }
 
     public Reconfigurer Reconfigurer { get; }
+
+    public ClusterSearch Search { get; }
+
+    public Replacement Replacement { get; }
 
     public Bootstrap Bootstrap { get; }
 }

@@ -181,7 +181,7 @@ internal sealed class ServerRecovery : IRecoverySink
 
     /// <summary>
     /// Creates a new single-member cluster from an existing data directory, such as a restored or imported one. Fails the server and
-    /// returns false if the directory is waiting for another member's data.
+    /// returns false if the directory is waiting for another member's data or cluster.
     /// </summary>
     private bool TryBootstrapOn(ref SuperblockState state, Effects effects)
     {
@@ -189,6 +189,12 @@ internal sealed class ServerRecovery : IRecoverySink
         {
             _lifecycle.Fail("This data directory was initialized with other members and is waiting for the initial state from one of them. "
                 + "Start that member instead, or start this one with an empty directory.", effects);
+            return false;
+        }
+        if ((state.Marks & DiskMarks.Replacement) != 0)
+        {
+            _lifecycle.Fail("This empty data directory has replaced a member of a cluster that had data, but no other members are "
+                + "configured. Add their server lines. To start an empty server instead, move everything but myid out of it.", effects);
             return false;
         }
         _trace.Log(LogSeverity.Information, 0, state.Snapshot.Number == 0

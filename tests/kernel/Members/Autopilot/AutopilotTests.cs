@@ -6,7 +6,7 @@ namespace Quorate.Tests.Members;
 
 /// <summary>
 /// Tests the conditions under which the autopilot readmits a member that lost its disk, or changes the membership to match the members
-/// file. The tests use production timeouts, and member 1 is the initial leader.
+/// file. A new disk must be stable for ten seconds, which leaves time to disturb it. Member 1 is the initial leader.
 /// </summary>
 public sealed class AutopilotTests
 {
@@ -17,7 +17,7 @@ public sealed class AutopilotTests
     private Server Leader => _world.All.Single(static member => member.IsUp && member.Server.Leads).Server;
 
     [Fact]
-    public void Autopilot_readmits_a_wiped_member_once_it_has_stayed_up_for_ten_seconds()
+    public void Autopilot_readmits_a_wiped_member_only_once_it_has_stayed_up()
     {
         Start(3);
         Wipe(3);
@@ -31,7 +31,7 @@ public sealed class AutopilotTests
     }
 
     [Fact]
-    public void Autopilot_waits_an_hour_before_readmitting_a_member_wiped_a_second_time_even_across_restarts()
+    public void Autopilot_readmits_a_member_wiped_a_second_time_and_reports_the_repetition_even_across_restarts()
     {
         Start(3);
         Wipe(3);
@@ -39,12 +39,9 @@ public sealed class AutopilotTests
         Wipe(3);
         Restart(1);
         Restart(2);
-        Run(30);
-        Assert.False(Serves(3));
-        Assert.Single(_output, static line => line.Contains("Member 3 has lost its data again", StringComparison.Ordinal));
-        _world.Wait(TimeSpan.FromHours(1));
-        Run(40);
+        Run(20);
         Assert.True(Serves(3));
+        Assert.Single(_output, static line => line.Contains("Member 3 lost its data again", StringComparison.Ordinal));
         Assert.Equal(2, Leader.Admin.ReplacedDisks);
     }
 
@@ -277,7 +274,7 @@ public sealed class AutopilotTests
 
     private void Start(int members, int observers = 0)
     {
-        var settings = new Settings { Autopilot = true, MembersFile = "/etc/members" };
+        var settings = new Settings { Autopilot = true, MembersFile = "/etc/members", NewDiskStableTime = TimeSpan.FromSeconds(10) };
         _world = new(members, observers, settings, new(), (_, text) => _output.Add(text), _output.Add);
         _world.Elect(1);
     }

@@ -11,7 +11,7 @@ namespace Quorate.Tests.EndToEnd.Mistakes;
 /// <summary>A simulated machine for one member: its files, and an in-process server.</summary>
 internal sealed class MemberMachine : IAsyncDisposable
 {
-    public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members";
+    public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members", AutopilotKey = "quorate.autopilot";
 
     private readonly IReadOnlyList<MemberMachine> _all;
     private int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();
@@ -55,7 +55,8 @@ internal sealed class MemberMachine : IAsyncDisposable
     /// <summary>The member ids for which this machine's zoo.cfg has a <c>server.N</c> line.</summary>
     public int[] Lines { get; set; }
 
-    public Dictionary<string, string> Settings { get; } = new() { [SecretKey] = Secret };
+    /// <summary>The keys of zoo.cfg. The leader accepts no disk by itself, so that the operator's steps do not race with it.</summary>
+    public Dictionary<string, string> Settings { get; } = new() { [SecretKey] = Secret, [AutopilotKey] = "false" };
 
     public string Config => Files["zoo.cfg"];
 

@@ -349,6 +349,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[3].Status() is { Leader: null, Self.Mode: "" } status
             && status.Members.Any(static member => member is { Mode: "leader", IsConnected: true }));
+        await _operator.Finds(at: 3, "not-serving", quoting: "members replace 3");
         await _operator.Recovers(at: 3, "replace", "mount");
     }
 
@@ -524,13 +525,16 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Status_reports_two_clusters_when_wiped_members_bootstrap_again_while_an_old_member_still_runs()
+    public async Task Status_reports_two_clusters_when_wiped_members_bootstrap_again_and_an_old_member_returns()
     {
         await _operator[4].Start();
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
         for (var id = 1; id <= 3; id++)
             await _operator[id].Empty();
+        await _operator[4].Stop();
         await _operator.StartThree();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
+        await _operator[4].Start();
         await _operator.Finds(at: 1, "ensembles-mixed");
         await _operator.Finds(at: 4, "ensembles-mixed", member: 4);
     }

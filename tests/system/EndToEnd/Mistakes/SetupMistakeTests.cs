@@ -57,10 +57,9 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         foreach (var id in new[] { 2, 3 })
             await _operator.Until(async () => await _operator[id].Status() is { Leader: null } status
                 && status.Problems.Any(static problem => problem.Code is "not-a-member"));
-        await _operator[2].Empty();
-        await _operator[3].Empty();
-        await _operator[2].Start();
-        await _operator[3].Start();
+        for (var id = 1; id <= 3; id++)
+            await _operator[id].Empty();
+        await _operator.StartThree();
         await _operator.Recovers(at: 1);
     }
 

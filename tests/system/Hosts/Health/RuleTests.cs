@@ -66,6 +66,23 @@ public sealed class RuleTests
     }
 
     [Theory]
+    [InlineData(true, true, false), InlineData(true, false, true), InlineData(false, true, true)]
+    public void Status_names_members_replace_unless_the_leader_is_about_to_accept_the_disk(bool isEmpty, bool accepts, bool namesCommand)
+    {
+        var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true, IsEmpty = isEmpty });
+        var leader = status.Members[0] with { Host = status.Members[0].Host! with { AcceptsNewDisks = accepts } };
+        var problem = Assert.Single(EnsembleRules.Check(status with { Members = [leader, .. status.Members.Skip(1)] }, null, []));
+        Assert.Equal(namesCommand, problem.Text.Contains("members replace", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_replacement_that_copies_the_data_is_not_told_to_stop_or_to_be_added()
+    {
+        var status = Facts.Healthy with { Members = [.. Facts.Healthy.Members.Skip(1)], HoldsClientPorts = true };
+        Assert.Equal("not-serving", Assert.Single(EnsembleRules.Check(status, null, [])).Code);
+    }
+
+    [Theory]
     [InlineData(1), InlineData(null)]
     public void A_member_that_was_added_while_it_was_down_gets_no_advice_about_a_previous_directory(int? leader)
     {
