@@ -10,8 +10,6 @@ x-member: &member
     QUORATE_SERVER_3: "quorate3:2888:3888"
     # If this port were in the server lines, Curator would switch to host names that resolve only inside the containers.
     QUORATE_CLIENT_PORT: "2181"
-    # A member that loses its volume rejoins automatically.
-    QUORATE_AUTOPILOT: "true"
     QUORATE_PEER_SECRET_FILE: /secret/peer-secret
   # The image's default health check passes even without a leader.
   healthcheck:

@@ -19,11 +19,6 @@ public sealed class ClusterGuideTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>Without autopilot, automation that replaces the machines in turn leaves no member with the data.</summary>
-    [Fact]
-    public void Both_configurations_turn_on_autopilot() =>
-        Assert.All(Guide.Blocks("properties"), static config => Assert.Contains("quorate.autopilot=true", config.Split('\n')));
-
     [Fact]
     public Task With_the_basic_configuration_every_member_serves_clients() => GuideMachines.Run(static async machines =>
     {

@@ -47,7 +47,7 @@ public sealed class MembersGuideTests
     [Fact]
     public Task Without_autopilot_the_operator_replaces_a_lost_disk() => GuideMachines.Run(static async machines =>
     {
-        var config = WithoutLines(Three, "quorate.autopilot");
+        var config = $"{Three}\nquorate.autopilot=false";
         await machines.StartThree(config);
         await machines.Type("quorate create /kept --server host1");
         await machines.Stop(3);
@@ -118,7 +118,8 @@ public sealed class MembersGuideTests
     public Task Autopilot_replaces_a_member_when_the_members_file_changes() => GuideMachines.Run(static async machines =>
     {
         var members = Quote("Autopilot", @"quorate\.founders=[^`]+");
-        var config = $"{WithoutLines(Three, "server.")}dynamicConfigFile={machines.Write("members", members)}\n";
+        var config = $"{WithoutLines(Three, "server.")}{Quote("Autopilot", @"quorate\.autopilot=true")}\n"
+            + $"dynamicConfigFile={machines.Write("members", members)}\n";
         await machines.StartThree(config);
         await machines.Type("quorate create /kept --server host1");
 
