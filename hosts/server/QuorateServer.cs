@@ -6,8 +6,8 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>Runs a TCP server as a hosted service that starts and stops with the application.</summary>
 /// <remarks>
 /// Startup throws <see cref="StartRefusedException"/> for errors that the operator can fix. For a standalone server, startup completes once
-/// it accepts clients. A cluster member only recovers its data and does not wait for a quorum, because its peers may start later. An
-/// empty member's client ports may open later still. If the server fails after startup, it stops the application and reports the reason
+/// it accepts clients. A cluster member only recovers its data and does not wait for a quorum, because its peers may start later. A
+/// replacement opens its client ports when it serves. If the server fails after startup, it stops the application and reports the reason
 /// in <see cref="Failure"/>.
 /// </remarks>
 public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetime application, ILogger<QuorateServer> log)
@@ -20,6 +20,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
     private static readonly TimeSpan ClientLinesEvery = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RepliesTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan FramesTimeout = TimeSpan.FromSeconds(1);
 
     private readonly RateLimitedLogger _clientLog = new(log, ClientLines, ClientLinesEvery);
@@ -184,10 +185,11 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         if (_links is not null)
             await StopIfFails(() => StartLinks(_links));
         _listeners.AcceptClients();
-        if (_links is not null)
-            _ = new AbsentPeers(_links, Queries, _mailbox).Report();
         Files.Start();
         _ = Watch(_kernel.Ended);
+        // Callers expect open ports after a first start, so wait a while until an empty server knows whether it replaces a member.
+        if (_links is not null)
+            await Task.WhenAny(new AbsentPeers(_links, Queries, _mailbox).Report(), Task.Delay(SearchTimeout, cancellationToken));
     }
 
     /// <summary>Locks the directories, and checks that the server would not start empty by mistake.</summary>

@@ -6,15 +6,18 @@ namespace Quorate.Hosts.Embedded;
 /// </summary>
 internal sealed class AbsentPeers(PeerLinks links, KernelQueries queries, Mailbox<QueuedInput> mailbox)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PauseStep = TimeSpan.FromMilliseconds(25), PauseMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Runs until the kernel awaits no peer, or has stopped.</summary>
     public async Task Report()
     {
         try
         {
-            while (await queries.Ask(static server => server.AwaitedPeers.ToArray()) is [_, ..] awaited)
-                await Task.WhenAll([.. awaited.Select(ReportIfAbsent), Task.Delay(Interval)]);
+            for (var pause = TimeSpan.Zero; await queries.Ask(static server => server.AwaitedPeers.ToArray()) is [_, ..] awaited;)
+            {
+                await Task.WhenAll([.. awaited.Select(ReportIfAbsent), Task.Delay(pause)]);
+                pause = pause < PauseMax ? pause + PauseStep : PauseMax;
+            }
         }
         catch (ServerEndedException)
         {
