@@ -92,8 +92,8 @@ public sealed partial class LockDownTests : IAsyncLifetime
         ]);
         await using var billing = As(Billing);
         await using var tree = await billing.OpenTreeCacheAsync("/billing", cancellationToken: Cancel);
-        // Wait until the job has created its znode. The four znodes are /billing, two intermediate parents, and the job's own.
-        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 4, Cancel);
+        // Wait for /billing, two intermediate parents, and the job's own znode. That of a lock has a twin.
+        await tree.ReadSnapshotsAsync(Cancel).FirstAsync(snapshot => snapshot.Count == (command == "lock" ? 5 : 4), Cancel);
         await AssertProtected("/billing");
         job.Signal(Signals.Terminate);
         await job.Exit(Cancel);
