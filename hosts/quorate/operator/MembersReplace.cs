@@ -66,6 +66,10 @@ internal static class MembersReplace
         if (!isAccepted || !replaced.IsConnected)
             return Attempt.Waiting($"Waiting for the new server {id}. If the member's disk is lost, start it with an empty data directory "
                 + $"and the server lines of all members. If it is already running, check that its myid is {id}, and see its log.");
+        if (ChangeRules.IsHeldBackByItsSettings(status, replaced))
+            return Attempt.Done(
+                [$"Member {id} has rejoined and votes, but serves no clients until it has the others' access settings.",
+                    .. MemberChange.Differences(status)]);
         if (replaced is not { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false })
             return Attempt.Waiting($"Waiting for server {id} to copy the data. It must have started with an empty data directory, not a "
                 + "restored one. If this persists, run quorate status on its host.");

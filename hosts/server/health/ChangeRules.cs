@@ -101,6 +101,12 @@ internal static class ChangeRules
         return null;
     }
 
+    /// <summary>Returns whether an accepted member has caught up, and serves no clients only because of its access settings.</summary>
+    public static bool IsHeldBackByItsSettings(ServerStatus status, MemberStatus member) =>
+        member is { Mode: "", HasOtherDisk: false, IsBehind: false, Lag: 0 }
+        && status.Problems.Any(static problem => problem.Is(ProblemKinds.SettingsDiffer)
+            && problem.ExpectedWhileChanging.Any(static key => key is "quorate.closed" or "skipACL"));
+
     /// <summary>
     /// Rejects a member's new peer address if a test connection (<paramref name="fault"/>) found a different server there. Returns null if
     /// the address may be used.

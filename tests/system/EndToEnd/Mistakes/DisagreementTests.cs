@@ -43,6 +43,8 @@ public sealed class DisagreementTests : IAsyncDisposable
             TestContext.Current.CancellationToken, "members", "replace", "3", "--dir", _operator[1].Config);
         Assert.True(code == 0, errors);
         Assert.Contains("disagree on skipACL", output, StringComparison.Ordinal);
+        Assert.Contains("serves no clients", output, StringComparison.Ordinal);
+        Assert.False(await _operator[3].ServesReads());
         await GaugesAre(1, 1, 2);
 
         await _operator[3].Stop();
