@@ -9,6 +9,7 @@ public sealed partial class QuorateSession
     private volatile InheritedAcl _defaultAcl;
     private ITimer? _chrootAclTimer;
     private bool _isReadingChrootAcl;
+    private long _chrootAclReads, _newestChrootAclRead;
 
     internal string Chroot => _servers.Chroot;
 
@@ -16,9 +17,21 @@ public sealed partial class QuorateSession
     /// <exception cref="QuorateException">The chroot is private, and its ACL cannot be used.</exception>
     internal IReadOnlyList<AclRule> DefaultAclFor(string path) => _defaultAcl.Entries ?? throw NoDefaultAcl(path);
 
+    /// <summary>Reads the chroot's ACL after this session has changed it or has logged in, in time for the next create.</summary>
+    internal Task RenewDefaultAcl() => InheritsAcl ? UpdateDefaultAcl(ifUnanswered: InheritedAcl.Outdated) : Task.CompletedTask;
+
+    private bool InheritsAcl => _chrootAclTimer is not null;
+
+    private async ValueTask<Stat> ThenRenewDefaultAcl(ValueTask<Stat> change)
+    {
+        var stat = await change.ConfigureAwait(IsSimulated);
+        await RenewDefaultAcl().ConfigureAwait(IsSimulated);
+        return stat;
+    }
+
     private QuorateException NoDefaultAcl(string path)
     {
-        var obstacle = _defaultAcl.Obstacle ?? "it has just changed";
+        var obstacle = _defaultAcl.Obstacle ?? InheritedAcl.Outdated.Obstacle!;
         _ = RereadChrootAcl();   // for the caller's next attempt
         return ClientErrors.NoDefaultAcl(path, Chroot, obstacle);
     }
@@ -60,15 +73,33 @@ public sealed partial class QuorateSession
             return;
         try
         {
-            _defaultAcl = await ReadChrootAcl(CancellationToken.None).ConfigureAwait(IsSimulated);
-        }
-        catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
-        {
-            // The last known ACL stays in effect until the next read.
+            await UpdateDefaultAcl(ifUnanswered: null).ConfigureAwait(IsSimulated);
         }
         finally
         {
             Volatile.Write(ref _isReadingChrootAcl, false);
+        }
+    }
+
+    /// <param name="ifUnanswered">What applies until the next read if this one fails; null for the last known ACL.</param>
+    private async Task UpdateDefaultAcl(InheritedAcl? ifUnanswered)
+    {
+        var read = Interlocked.Increment(ref _chrootAclReads);
+        InheritedAcl? acl;
+        try
+        {
+            acl = await ReadChrootAcl(CancellationToken.None).ConfigureAwait(IsSimulated);
+        }
+        catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
+        {
+            acl = ifUnanswered;
+        }
+        lock (_gate)
+        {
+            if (acl is null || read < _newestChrootAclRead)
+                return;
+            _newestChrootAclRead = read;
+            _defaultAcl = acl;
         }
     }
 

@@ -137,7 +137,8 @@ public sealed partial class QuorateSession
         var operation = Named(_stats, OpCode.SetAcl, path, static (in _, ref reader) => Stat.Read(ref reader));
         CreateRecords.WriteAcl(operation.Writer, acl);
         operation.Writer.Int(aclVersion);
-        return Begin(operation, cancellationToken);
+        var change = Begin(operation, cancellationToken);
+        return path == "/" && InheritsAcl ? ThenRenewDefaultAcl(change) : change;
     }
 
     /// <summary>

@@ -9,6 +9,8 @@ internal sealed record InheritedAcl(IReadOnlyList<AclRule>? Entries, string? Obs
 
     public static InheritedAcl Unreadable { get; } = new(null, "this client may not read it");
 
+    public static InheritedAcl Outdated { get; } = new(null, "it has just changed");
+
     /// <summary>Decides from the chroot's ACL, which the session has read. Returns null if that takes the session's identities.</summary>
     public static InheritedAcl? Of(IReadOnlyList<AclRule> chroot)
     {

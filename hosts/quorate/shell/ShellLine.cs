@@ -57,6 +57,7 @@ internal static partial class ShellLine
         try
         {
             await client.AddAuthAsync(scheme, Encoding.UTF8.GetBytes(credential));
+            await client.RenewDefaultAcl();
             return default;
         }
         catch (QuorateException e)

@@ -83,6 +83,15 @@ public sealed class ShellScriptTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task A_script_that_logs_in_to_a_private_chroot_creates_private_znodes()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.Equal((0, ""), await Run(LogIn + "create /app --acl auth::cdrwa"));
+        Assert.Equal((0, ""), await Run(LogIn + "create /secret", chroot: "/app"));
+        await Assert.ThrowsAsync<NoAuthException>(() => _anonymous.GetDataAsync("/app/secret", cancel).AsTask());
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task Create_with_parents_rejects_an_ACL_that_admits_another_user()
     {
         var cancel = TestContext.Current.CancellationToken;
@@ -121,9 +130,9 @@ public sealed class ShellScriptTests : IAsyncLifetime
     private ValueTask<QuorateSession> Connect() =>
         QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, Cancel);
 
-    private async Task<(int Code, string Errors)> Run(string script, Encoding? encoding = null)
+    private async Task<(int Code, string Errors)> Run(string script, Encoding? encoding = null, string chroot = "")
     {
-        var start = Tools.StartOf(QuorateProcess.DefaultProgram, "shell", "--server", Endpoint, "--wait", "120");
+        var start = Tools.StartOf(QuorateProcess.DefaultProgram, "shell", "--server", Endpoint + chroot, "--wait", "120");
         start.RedirectStandardInput = true;
         start.StandardInputEncoding = encoding ?? new UTF8Encoding();
         using var shell = Process.Start(start)!;

@@ -34,6 +34,15 @@ public abstract class ChrootTests : TwoServers
         Assert.Equal("data"u8.ToArray(), (await connection.GetDataAsync("/last", Cancel)).Data);
     }
 
+    [Fact]
+    public async Task A_session_that_protects_its_chroot_creates_private_znodes_at_once()
+    {
+        await using var connection = new QuorateConnection(Private);
+        await (await connection.GetSessionAsync(Cancel)).SetAclAsync("/", AclRule.Creator, cancellationToken: Cancel);
+        await connection.CreateAsync("/secret", cancellationToken: Cancel);
+        Assert.Equal(await AclOf(connection, "/"), await AclOf(connection, "/secret"));
+    }
+
     [Theory]
     [InlineData("auth::cdrwa,world:anyone:r", false)]
     [InlineData("auth::cdrwa", true)]
