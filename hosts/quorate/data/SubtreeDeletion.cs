@@ -173,7 +173,7 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
         }
         catch (UnknownOutcomeException lost) when (lost is { Code: ErrorCode.ConnectionLoss, IsTimeout: false })
         {
-            return await FindOutcome(paths[0], lost);
+            return await FindOutcome(paths[0], paths[^1], lost);
         }
         catch (QuorateException error)
         {
@@ -183,15 +183,19 @@ internal sealed class SubtreeDeletion(QuorateSession client, string root, int ve
 
     /// <summary>
     /// Finds out whether a transaction was applied before the connection closed, which is also how a server rejects a request that exceeds
-    /// jute.maxbuffer.
+    /// jute.maxbuffer. One missing znode does not prove that, because another client may have deleted it, or its session may have ended.
     /// </summary>
-    private async Task<QuorateException?> FindOutcome(string path, UnknownOutcomeException lost)
+    private async Task<QuorateException?> FindOutcome(string first, string last, UnknownOutcomeException lost)
     {
         try
         {
             await client.SyncAsync(cancel);
-            return await client.ExistsAsync(path, cancel) is null ? null : new ConnectionLossException(
-                OpCode.Delete, path, $"The server closed the connection instead of deleting {path}. Check its log, and jute.maxbuffer.");
+            var isFirstGone = await client.ExistsAsync(first, cancel) is null;
+            var isLastGone = await client.ExistsAsync(last, cancel) is null;
+            if (isFirstGone != isLastGone)
+                return lost;
+            return isLastGone ? null : new ConnectionLossException(
+                OpCode.Delete, first, $"The server closed the connection instead of deleting {first}. Check its log, and jute.maxbuffer.");
         }
         catch (QuorateException)
         {

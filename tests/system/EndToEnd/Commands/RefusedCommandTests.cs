@@ -1,3 +1,6 @@
+using System.Net;
+using Quorate.Tests.Hosts.Clients;
+
 namespace Quorate.Tests.EndToEnd.Commands;
 
 /// <summary>
@@ -114,6 +117,26 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         Assert.InRange(deleted, 2, Many);
         Assert.EndsWith($"Before it stopped, the command deleted {deleted} znodes in /app.\n", errors, StringComparison.Ordinal);
         Assert.Equal(2, code);
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData(false, 0), InlineData(true, 2)]
+    public async Task After_a_lost_request_a_recursive_delete_succeeds_only_if_the_subtree_is_gone(bool hasRival, int expectedCode)
+    {
+        await _client.EnsureExistsAsync("/app/leaf", TestContext.Current.CancellationToken);
+        var dropped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var relay = new BlockingRelay(IPEndPoint.Parse(_server.Endpoint).Port)
+        {
+            Drops = request => request is [_, _, _, _, _, _, _, _, 0, 0, 0, (byte)OpCode.Multi, ..] && dropped.TrySetResult(),
+        };
+        var deleting = QuorateProcess.Run(Cancel, "delete", "-r", "/app", "--server", $"127.0.0.1:{relay.Port}", "--wait", "120");
+        await dropped.Task.WaitAsync(Cancel);
+        if (hasRival)
+            await _client.DeleteAsync("/app/leaf", cancellationToken: Cancel);
+        relay.Break();
+
+        var (code, _, _) = await deleting;
+        Assert.Equal((expectedCode, hasRival), (code, await _client.ExistsAsync("/app", Cancel) is not null));
     }
 
     [Fact(Timeout = 300_000)]

@@ -22,6 +22,9 @@ internal sealed class BlockingRelay : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
+    /// <summary>Returns whether to discard the bytes that one read has received from a client.</summary>
+    public Func<byte[], bool>? Drops { get; set; }
+
     /// <summary>Returns the relay's socket to the server whose local (source) port is <paramref name="port"/>.</summary>
     public Socket SocketAt(int port) => _sockets.Last(socket => socket.LocalEndPoint is IPEndPoint local && local.Port == port);
 
@@ -44,8 +47,16 @@ internal sealed class BlockingRelay : IDisposable
         server.Connect(IPAddress.Loopback, serverPort);
         _sockets.Enqueue(client);
         _sockets.Enqueue(server);
-        RunUntilClosed(() => new NetworkStream(client).CopyTo(new NetworkStream(server)));
+        RunUntilClosed(() => CopyRequests(new(client), new(server)));
         RunUntilClosed(() => new NetworkStream(server).CopyTo(new NetworkStream(client)));
+    }
+
+    private void CopyRequests(NetworkStream client, NetworkStream server)
+    {
+        var buffer = new byte[64 << 10];
+        while (client.Read(buffer) is > 0 and var count)
+            if (Drops?.Invoke(buffer[..count]) != true)
+                server.Write(buffer.AsSpan(0, count));
     }
 
     private static void RunUntilClosed(Action run) => OwnThreads.Start("relay", () =>
