@@ -13,6 +13,7 @@ const kinds = { 'latch-': 'election', 'lease-': 'semaphore' };
 const guessedKinds = { Sequential: 'election', Leader: 'election', Single: 'single ephemeral' };
 
 const isGuess = znode => znode.role in guessedKinds;
+const hasMarkerByChance = znode => /[a-z](latch|lock|lease)-\d+$/i.test(znode.path);   // as in block- and release-
 const markerOf = znode => nameOf(znode.path).match(contender)?.[1];
 const isReader = znode => /READ|rlock/.test(markerOf(znode));
 
@@ -23,14 +24,16 @@ function locksOf(znodes) {
   const groups = new Map(znodes.map(znode => [znode.lock, []]));
   for (const znode of znodes.toSorted(byToken))
     groups.get(znode.lock).push(znode);
-  return [...groups].map(([path, members]) => ({ path, ...queueOf(members) })).sort((a, b) => a.path < b.path ? -1 : 1);
+  return [...groups]
+    .map(([path, members]) => ({ path, isGuess: members.every(znode => isGuess(znode) || hasMarkerByChance(znode)), ...queueOf(members) }))
+    .sort((a, b) => a.path < b.path ? -1 : 1);
 }
 
 /** Returns the kind of a lock, its znodes with the holders first, and the number of holders, which is null if it is unknown. */
 function queueOf(members) {
   const withRole = role => members.filter(znode => znode.role === role);
   if (members.every(isGuess))
-    return { kind: guessedKinds[members[0].role], znodes: members, holders: 1, isGuess: true };
+    return { kind: guessedKinds[members[0].role], znodes: members, holders: 1 };
   const znodes = withRole('Contender'), permits = withRole('HoldsPermit');
   if (znodes.length === 0)
     return { kind: 'semaphore', znodes: [...permits, ...withRole('AwaitsPermit')], holders: permits.length };

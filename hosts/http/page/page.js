@@ -57,7 +57,8 @@ function unescaped(step) {
 function content() {
   if (data)
     return pages[place.name].view(data, place);
-  return refusal ? explain(refusal, place) : tag('p.empty', 'Loading…');
+  const failure = refusal ?? traffic.refusal;   // the counters notice a hung server long before the page's own request times out
+  return failure ? explain(failure, place) : tag('p.empty', 'Loading…');
 }
 
 function draw() {

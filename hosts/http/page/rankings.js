@@ -1,5 +1,6 @@
 // The rankings of sessions and of subtrees.
 
+import { read } from './api.js';
 import {
   bar, breadcrumbs, bytes, card, choice, count, dateOf, footnote, heading, hiddenNote, link, nameOf, notice, number, search, sessionLink,
   table, tag, toolbar,
@@ -22,15 +23,27 @@ const extent = (shown, total, noun) => shown < total ? `Top ${shown} of ${count(
 /** Returns the id at the end of a path as the server writes it: in lower case, with 0x and without leading zeros. */
 const sessionIdOf = path => nameOf(path).trim().toLowerCase().replace(/^(?:0x)?0*([0-9a-f]+)$/, '0x$1');
 
-/** Adds the other members that have clients. They are missing if the caller may not see the members. */
+/** The status takes seconds while a member hangs. The ranking waits only this many milliseconds for it, and then uses the previous one. */
+const statusPatience = 150;
+
+/** The other members that have clients. There are none if the caller may not see the members. */
+let others = [], readingOthers = null;
+
+async function readOthers() {
+  const cluster = await read('status', {}, new AbortController().signal).catch(() => null);
+  others = cluster?.status.members.filter(member => member.id !== cluster.status.id && member.connections > 0) ?? [];
+  readingOthers = null;
+}
+
 async function loadRanking(read, query) {
-  const [ranking, cluster] = await Promise.all([read('sessions', query), read('status').catch(() => null)]);
-  const others = cluster?.status.members.filter(member => member.id !== cluster.status.id && member.connections > 0);
-  return { ...ranking, others };
+  readingOthers ??= readOthers();
+  const patience = new Promise(resolve => setTimeout(resolve, statusPatience));
+  const [ranking] = await Promise.all([read('sessions', query), Promise.race([readingOthers, patience])]);
+  return ranking;
 }
 
 /** A member does not know to which other member a session is connected, so this names all that have clients. */
-function otherMembersNote({ others = [] }) {
+function otherMembersNote() {
   const hostOf = member => member.peerAddress.match(/^\[.*?\]|^[^:]*/)[0];
   const names = others.map(member => `member ${member.id} on ${hostOf(member)} (${count(member.connections, 'connection')})`);
   return others.length > 0 && notice('Only the clients of this member are ranked. ',
@@ -56,7 +69,7 @@ function rankedSessions(ranking, place) {
     tag('section.card',
       toolbar(search('Search by ID or address', place.find),
         choice('by', by, { watches: 'Watches', ephemerals: 'Ephemerals', requests: 'Requests' })),
-      by !== 'ephemerals' && otherMembersNote(ranking),
+      by !== 'ephemerals' && otherMembersNote(),
       sessionTable(ranking.sessions, by, 'No sessions found.'),
       footnote('A member reports addresses, watches and requests only for its own clients. Requests are counted per connection.')),
   ];

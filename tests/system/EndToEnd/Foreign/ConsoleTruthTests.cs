@@ -51,6 +51,40 @@ public sealed class ConsoleTruthTests(SharedBrowser shared) : ConsoleTest(shared
     }
 
     [Fact]
+    public async Task A_page_that_is_opened_during_a_stall_says_that_the_server_is_not_responding()
+    {
+        await Open("locks");
+        await Shows("0 results");
+        await Stall(Server, async () =>
+        {
+            await Evaluate("location.hash = '#/services'");
+            await Browser.Until("document.title.startsWith('Services')", Cancel);
+            Assert.Contains("not responding", await Evaluate("document.querySelector('main').innerText"), StringComparison.Ordinal);
+        });
+        await Shows("0 services");
+    }
+
+    [Fact]
+    public async Task The_sessions_do_not_wait_for_the_status_of_other_members()
+    {
+        await Open("locks");
+        await Shows("0 results");
+        await Evaluate("(real => fetch = (url, options) => /status/.test(url) ? new Promise(() => {}) : real(url, options))(fetch)");
+        await Evaluate("location.hash = '#/sessions'");
+        await Shows($"{Client.Id} 127.0.0.1:");
+    }
+
+    [Fact]
+    public async Task A_word_that_only_ends_like_the_name_of_a_contender_is_marked_as_a_guess()
+    {
+        await Persistent("/blocks", "/printer", "/releases");
+        foreach (var path in (string[])["/blocks/block-", "/printer/lock-", "/releases/release-"])
+            await Ephemeral(path, kind: ZnodeKind.EphemeralSequential);
+        await Open("locks");
+        await Shows("3 results /blocks lock guess .*/printer lock Position .*/releases semaphore guess ");
+    }
+
+    [Fact]
     public async Task A_member_names_the_others_that_have_clients_and_marks_its_services_without_a_majority()
     {
         await using var trio = Trio.OfQuorate(("4lw.commands.whitelist", "*"));
