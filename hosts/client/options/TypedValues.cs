@@ -49,6 +49,6 @@ internal static partial class TypedValues
     [GeneratedRegex("""["']$|\s(#|\S+:[0-9]+)""")]
     private static partial Regex TextAfterPath();
 
-    [GeneratedRegex(@"\$[{(]|\{\{")]
+    [GeneratedRegex(@"\$[{(]|\{\{|\$[A-Z][A-Z_]|%[A-Z_]{3,}%")]
     private static partial Regex Variable();
 }

@@ -6,8 +6,14 @@ public class ConnectionStringTests
     [InlineData("zk/production ", "space"), InlineData("zk/ production", "space"), InlineData("zk/production/ ", "space")]
     [InlineData("zk/production\u00a0", "space"), InlineData("zk/production\u200b", "invisible"), InlineData("zk/production\"", "quote")]
     [InlineData("zk/production # main", "comment"), InlineData("zk1/a zk2:2181/a", "another server"), InlineData("zk/${ENV}", "variable")]
+    [InlineData("zk/app-$ENV", "variable"), InlineData("zk/%APP_ENV%", "variable")]
     public void A_chroot_that_would_name_another_znode_is_rejected(string text, string cause) =>
         Assert.Contains(cause, Assert.Throws<ArgumentException>(() => ConnectionString.Parse(text)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("/Outer$Inner"), InlineData("/donn%C3%A9es"), InlineData("/%EF%BF%BD")]
+    public void A_chroot_may_contain_dollar_and_percent_signs(string chroot) =>
+        Assert.Equal(chroot, ConnectionString.Parse($"zk{chroot}").Chroot);
 
     [Theory]
     [InlineData("zk/my app"), InlineData("zk/my app\r\n")]
