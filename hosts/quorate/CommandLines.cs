@@ -47,6 +47,8 @@ internal static class CommandLines
             return Fail($"{early.Split('=')[0]} is an option for {verb.Name}. Put it after the command name.", FailureOf(parsed, Refused));
         if (parsed.Action is ParseErrorAction or Help && UnknownWords.Describe(parsed) is { } unknown)
             return Fail(unknown, FailureOf(parsed, Refused));
+        if (parsed.Action is not Help && UnknownWords.DescribeInData(parsed) is { } inData)
+            return Fail(inData, Refused);
         try
         {
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))

@@ -1,3 +1,5 @@
+using System.CommandLine.Parsing;
+
 namespace Quorate.Cli;
 
 /// <summary>The error messages for unknown commands and misspelled options.</summary>
@@ -24,6 +26,23 @@ internal static class UnknownWords
             return parsed.Action is Help ? null : DescribeOption(command, word.Split('=')[0]);
         var isUnknownCommand = command.Subcommands.Count > 0 && command.Subcommands.All(verb => verb.Name != word);
         return isUnknownCommand ? DescribeCommand(command, word) : null;
+    }
+
+    /// <summary>
+    /// Describes an unknown option that the parser took for a znode's data; null if there is none. The command would store the option, and
+    /// succeed without its effect.
+    /// </summary>
+    public static string? DescribeInData(ParseResult parsed)
+    {
+        var data = parsed.CommandResult.Children.OfType<ArgumentResult>().FirstOrDefault(static it => it.Argument.Name == DataInput.Name);
+        if (data?.Tokens is not [var token] || !parsed.Tokens.TakeWhile(static it => it.Type != TokenType.DoubleDash).Contains(token))
+            return null;
+        var word = token.Value.Split('=')[0];
+        var command = parsed.CommandResult.Command;
+        var lacksDash = word.StartsWith('-') && command.Options.Any(option => option.Name == $"-{word}");
+        if (!lacksDash && !Regex.IsMatch(word, @"^(-[A-Za-z]|--[A-Za-z][A-Za-z-]*)\z"))
+            return null;
+        return $"{DescribeOption(command, word) ?? $"Unknown option: {word}."} If it is the data, put -- before it.";
     }
 
     public static string DescribeCommand(Command parent, string word)

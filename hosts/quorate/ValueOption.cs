@@ -14,6 +14,20 @@ internal static class ValueOption
     public static Option<string> To(string valueName, string description) =>
         new("--to") { HelpName = valueName, Description = description, Required = true };
 
+    /// <summary>
+    /// Rejects a new data directory whose name is probably a mistake, such as --to=~/data, which shells do not expand. The server would
+    /// start empty in the intended one.
+    /// </summary>
+    public static Option<T> ForNewFolder<T>(this Option<T> option)
+    {
+        option.Validators.Add(static result =>
+        {
+            if (result.Tokens is [{ Value: var path }] && MisreadPaths.FaultOfNew(path) is { } fault)
+                result.AddError($"{result.Option.Name} {path} is not allowed: {fault}.");
+        });
+        return option;
+    }
+
     /// <summary>Creates the option --dataLogDir, for a command that reads the files of a member.</summary>
     public static Option<string?> Journal() =>
         Of<string?>("--dataLogDir", "DIR", "The journal directory, if it is separate from the data directory and the command reads it.");

@@ -3,6 +3,8 @@ namespace Quorate.Cli.Data;
 /// <summary>The data for a znode: from the command line, from a file or from the standard input.</summary>
 internal sealed class DataInput
 {
+    public const string Name = "DATA";
+
     /// <summary>Requests up to this size are assumed to fit the server's limit. It is slightly below the default jute.maxbuffer.</summary>
     private const int UsualRequestBytes = 1_000_000;
 
@@ -12,7 +14,7 @@ internal sealed class DataInput
     /// </summary>
     private const int SetDataExtraBytes = 7;
 
-    private readonly Argument<string?> _text = new("DATA")
+    private readonly Argument<string?> _text = new(Name)
     {
         Description = "The data, as text. Outside the shell, - reads standard input.",
         Arity = ArgumentArity.ZeroOrOne,

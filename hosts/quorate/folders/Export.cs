@@ -16,7 +16,7 @@ internal static class Export
             Arity = ArgumentArity.ZeroOrOne,
         };
         var dir = MemberFolder.Option();
-        var to = ValueOption.To("DIR", "The dataDir to create for ZooKeeper. It must be empty except for myid.");
+        var to = ValueOption.To("DIR", "The dataDir to create for ZooKeeper. It must be empty except for myid.").ForNewFolder();
         var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
         var noWait = CutoverWait.Option();

@@ -17,7 +17,7 @@ internal static class ImportCommand
         var logs = ValueOption.Of<string?>("--dataLogDir", "DIR",
             "ZooKeeper's dataLogDir, if SOURCE is a dataDir and the logs are elsewhere.");
         var to = ValueOption.Of<string?>("--to", "DATADIR",
-            "The data directory to create. Default: ZooKeeper's dataDir, next to version-2, which is left unchanged.");
+            "The data directory to create. Default: ZooKeeper's dataDir, next to version-2, which is left unchanged.").ForNewFolder();
         var trustEmpty = ValueOption.Flag("--trust-empty",
             "Accept logs without a snapshot, assuming they start from an empty server (ZooKeeper's snapshot.trust.empty).");
         var trustSnapshot = ValueOption.Flag("--trust-snapshot",

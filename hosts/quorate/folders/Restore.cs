@@ -6,7 +6,7 @@ internal static class Restore
     public static Command Command()
     {
         var file = new Argument<string>("FILE") { Description = "A backup from quorate snapshot, or - for standard input." };
-        var to = ValueOption.To("DIR", "The data directory to create. It must not already contain server data.");
+        var to = ValueOption.To("DIR", "The data directory to create. It must not already contain server data.").ForNewFolder();
         var unconfirmed = ValueOption.Flag("--unconfirmed",
             "Accept a backup of a stopped member. Any acknowledged writes missing from it are lost.");
         var keepSessions = ValueOption.Flag("--keep-sessions",

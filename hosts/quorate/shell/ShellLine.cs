@@ -47,7 +47,7 @@ internal static partial class ShellLine
             return Unparsable(fault);
         var code = await CommandLines.Run(words is ["lock" or "elect" or "register" or "witness" or "dns", .. var rest]
             ? root.Parse([words[0], .. ofShell, .. rest], CommandLines.Literal) : parsed);
-        var isUnparsable = parsed.Errors.Count > 0 || parsed.UnmatchedTokens.Count > 0;
+        var isUnparsable = parsed.Errors.Count > 0 || parsed.UnmatchedTokens.Count > 0 || UnknownWords.DescribeInData(parsed) is not null;
         var setsAcl = words[0] is "create" or "acl" && Acl.GivenIn(parsed) is [_, ..];
         return new(code, StopsScript: code != 0 && (isUnparsable || setsAcl));
     }

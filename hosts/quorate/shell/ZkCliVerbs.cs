@@ -50,9 +50,11 @@ internal static class ZkCliVerbs
             return [Help.Name, described.Words[0]];
         if (!Verbs.TryGetValue(words[0], out var verb))
             return words;
-        return [.. verb.Words, .. words[1..].Select((word, index) => words is ["create", ..] && words[index] == "-t"
+        var endOfOptions = Array.IndexOf(words, "--") is >= 0 and var dashes ? dashes : words.Length;
+        var translated = words[1..endOfOptions].Select((word, index) => words is ["create", ..] && words[index] == "-t"
             ? FromMilliseconds(word)
-            : Array.Find(verb.Options, option => option.From == word).To ?? word)];
+            : Array.Find(verb.Options, option => option.From == word).To ?? word);
+        return [.. verb.Words, .. translated, .. words[endOfOptions..]];
     }
 
     private static string FromMilliseconds(string word) =>

@@ -13,6 +13,9 @@ internal static class MisreadPaths
         return fault is null || HoldsData(path) ? null : fault;
     }
 
+    /// <summary>Like <see cref="Fault"/>, for a directory that a command is to fill. One that exists is the right one.</summary>
+    public static string? FaultOfNew(string path) => Directory.Exists(path) ? null : TypedPath.Fault(path);
+
     /// <summary>
     /// Returns the other names under which ZooKeeper may have created a directory. It reads a UTF-8 zoo.cfg as ISO 8859-1, and under
     /// LC_ALL=C the JVM replaces each non-ASCII character of a file name with a question mark.

@@ -48,6 +48,7 @@ public sealed class ShellScriptTests : IAsyncLifetime
     [InlineData("setAcl /a auth::cdrwa", ""), InlineData("acl /missing world:anyone:r", ""), InlineData("setAcl /a r", "not a valid ACL")]
     [InlineData("create /a x world:anyone:r", "exists"), InlineData("create -p /a --acl world:anyone:r", "with a different ACL")]
     [InlineData("create /b --ttl 1", "hours:minutes:seconds"), InlineData("set /a é", "not valid UTF-8")]
+    [InlineData("create /b --acls=auth::cdrwa", "Unknown option: --acls"), InlineData("set /a --fiel=x", "Unknown option: --fiel")]
     public async Task A_script_stops_before_it_stores_a_secret_unprotected(string line, string cause)
     {
         var (code, errors) = await Run($"create /a\n{line}\nset /a secret\n", Encoding.Latin1);
@@ -63,6 +64,17 @@ public sealed class ShellScriptTests : IAsyncLifetime
         Assert.Equal((0, ""), await Run("create /zürich 東京\r\n", Encoding.GetEncoding(encoding)));
         var znode = await _anonymous.GetDataAsync("/zürich", TestContext.Current.CancellationToken);
         Assert.Equal("東京", Encoding.UTF8.GetString(znode.Data));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Data_that_begins_with_a_dash_is_stored_as_typed()
+    {
+        string[] typed = ["-- -e", "-- --verbose", "-1", "-Xmx1g", "'--port 80'"];
+        Assert.Equal((0, ""), await Run(string.Concat(typed.Select(static (data, index) => $"create /{index} {data}\n"))));
+        var stored = new List<string>();
+        for (var index = 0; index < typed.Length; index++)
+            stored.Add(Encoding.UTF8.GetString((await _anonymous.GetDataAsync($"/{index}", TestContext.Current.CancellationToken)).Data));
+        Assert.Equal(["-e", "--verbose", "-1", "-Xmx1g", "--port 80"], stored);
     }
 
     [Fact(Timeout = 300_000)]

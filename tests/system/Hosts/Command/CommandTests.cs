@@ -57,11 +57,23 @@ public sealed class CommandTests : IDisposable
     [InlineData("stauts --json", "quorate: Unknown command: stauts. Did you mean status? See: quorate help")]
     [InlineData("upgrade comit", "quorate: Unknown command: upgrade comit. Did you mean upgrade commit? See: quorate help upgrade")]
     [InlineData("get /a --jsn", "quorate: Unknown option: --jsn. Did you mean --json?")]
+    [InlineData("create /a --acls=auth::r", "quorate: Unknown option: --acls. Did you mean --acl? If it is the data, put -- before it.")]
+    [InlineData("set /a -file=new", "quorate: Unknown option: -file. Did you mean --file? If it is the data, put -- before it.")]
+    [InlineData("create /a -e", "quorate: Unknown option: -e. If it is the data, put -- before it.")]
     [InlineData("get /a /b", "Unrecognized command or argument '/b'.")]
     public async Task An_unknown_command_or_option_prints_one_error_and_suggests_only_close_matches(string line, string error)
     {
         var (code, output, errors) = await Run(line.Split(' '));
         Assert.Equal((1, "", error), (code, output, errors.TrimEnd()));
+    }
+
+    [Theory]
+    [InlineData("restore"), InlineData("import"), InlineData("export")]
+    public async Task A_new_data_directory_with_an_unexpanded_tilde_is_rejected(string command)
+    {
+        var (code, _, errors) = await Run(command, _folder["source"], "--to=~/data");
+        Assert.Equal(1, code);
+        Assert.Contains("--to ~/data is not allowed: ~ and variables are not expanded", errors, StringComparison.Ordinal);
     }
 
     /// <summary>
