@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text;
+
 namespace Quorate;
 
 /// <summary>
@@ -7,6 +10,8 @@ namespace Quorate;
 /// <remarks>It does no I/O and has no clock. Times are monotonic.</remarks>
 internal sealed class KnownSettings(string path)
 {
+    private const int SequenceDigits = 10;
+
     /// <summary>Changes that are less than this apart count as steps of one script, which deletes or fills the root.</summary>
     public static readonly TimeSpan StepTime = TimeSpan.FromSeconds(5);
 
@@ -18,6 +23,7 @@ internal sealed class KnownSettings(string path)
 
     private TimeSpan _deletedAt, _filledAt;
     private int _stored;
+    private bool _isBeingFilled;
 
     public Dictionary<string, string?> Values { get; private set; } = Empty();
 
@@ -28,7 +34,7 @@ internal sealed class KnownSettings(string path)
     public bool KeepsValues => _kept.Count > 0;
 
     /// <summary>When to pass the last snapshot again, because a new root then counts as complete; null if there is no need.</summary>
-    public TimeSpan? CompleteAt => KeepsValues && _stored > 0 ? _filledAt + StepTime : null;
+    public TimeSpan? CompleteAt => KeepsValues && _isBeingFilled ? _filledAt + StepTime : null;
 
     /// <summary>Begins with saved values, and the root that they came from.</summary>
     public void Restore(Dictionary<string, string?> values, string? root) => (Values, Root) = (values, root);
@@ -39,6 +45,7 @@ internal sealed class KnownSettings(string path)
         var restored = IsDeleting(now) ? _beforeDeletions : null;
         _beforeDeletions = null;
         _stored = 0;
+        _isBeingFilled = false;
         Values = restored ?? Values;
         return restored is not null;
     }
@@ -60,10 +67,10 @@ internal sealed class KnownSettings(string path)
             LoseRoot(now);
             _kept = new(Values, Values.Comparer);
         }
-        if (KeepsValues && IsComplete(snapshot, root.Stat, isStarting, now))
-            _kept.Clear();
         foreach (var key in values.Keys)
             _kept.Remove(key);
+        if (KeepsValues && IsComplete(snapshot, root.Stat, isStarting, now))
+            _kept.Clear();
         foreach (var (key, value) in _kept)
             values[key] = value;
         if (!isReplaced)
@@ -75,23 +82,33 @@ internal sealed class KnownSettings(string path)
 
     private bool IsDeleting(TimeSpan now) => _beforeDeletions is not null && now - _deletedAt < StepTime;
 
-    /// <summary>Returns whether a new root has received all its settings. The znodes of elections and locks are not settings.</summary>
+    /// <summary>Returns whether a new root has received all its settings. Recipes may share the root, and write to it first.</summary>
     private bool IsComplete(TreeSnapshot snapshot, Stat root, bool isStarting, TimeSpan now)
     {
         var stored = 0;
+        var hasText = false;
         var wasCreatedWithSettings = false;
-        foreach (var below in snapshot.Paths.Where(it => it != path))
+        foreach (var below in snapshot.Paths.Where(it => it != path && !IsNamedByRecipe(it)))
             if (snapshot.TryGet(below, out var znode) && znode.Data.Length > 0 && znode.Stat.EphemeralOwner == SessionId.None)
             {
                 stored++;
+                hasText |= !long.TryParse(Encoding.UTF8.GetString(snapshot[below]!), CultureInfo.InvariantCulture, out _);
                 wasCreatedWithSettings |= znode.Stat.Czxid == root.Czxid;
             }
-        var wasEmptied = snapshot.Count == 1 && snapshot.Denied.Count == 0 && (_stored > 0 || (isStarting && root.Cversion != 0));
+        var wasEmptied = snapshot.Count == 1 && snapshot.Denied.Count == 0 && _stored > 0;
         if (stored > _stored)
             _filledAt = now;
         _stored = stored;
-        return wasCreatedWithSettings || wasEmptied || (stored > 0 && (isStarting || now >= CompleteAt));
+        // A whole number may be a counter, so it does not show that anyone has begun to restore the settings.
+        var lacksSettings = _kept.Any(static it => it.Value is { Length: > 0 } && !IsNamedByRecipe(it.Key));
+        _isBeingFilled = hasText || (stored > 0 && !lacksSettings);
+        return wasCreatedWithSettings || wasEmptied || (_isBeingFilled && (isStarting || now >= CompleteAt));
     }
+
+    /// <summary>Returns whether a path or key is that of a scheduled job's record, or of a sequential znode such as an item.</summary>
+    private static bool IsNamedByRecipe(string name) =>
+        name.EndsWith("/record", StringComparison.Ordinal) || name.EndsWith(":record", StringComparison.Ordinal)
+        || (name.Length >= SequenceDigits && name[^SequenceDigits..].All(char.IsAsciiDigit));
 
     private void TrackDeletions(Dictionary<string, string?> values, TimeSpan now)
     {

@@ -56,6 +56,39 @@ public sealed class SettingsRootTests : IAsyncLifetime
         Assert.Equal(("production", "10"), Values);
     }
 
+    [Theory]
+    [InlineData("counter")]
+    [InlineData("queue")]
+    [InlineData("job")]
+    public async Task The_data_of_recipes_in_a_new_root_does_not_replace_the_known_values(string recipe)
+    {
+        await Deletion().CommitAsync(Cancel);
+        await _operator.EnsureExistsAsync("/app/work", Cancel);
+        if (recipe == "counter")
+            await _operator.Counter("/app/work/count").AddAsync(1, Cancel);
+        else if (recipe == "queue")
+            await _operator.Queue("/app/work").EnqueueAsync("invoice"u8.ToArray(), Cancel);
+        else
+            await _operator.CreateAsync(
+                "/app/work/record", new JobRecord(new("0 * * * *", "UTC"), DateTimeOffset.UnixEpoch).ToBytes(), cancellationToken: Cancel);
+        await Until(() => _settings.GetSection("work").AsEnumerable().Any(static it => it.Value is { Length: > 0 }));
+        _ensemble.Advance(KnownSettings.StepTime);
+        await Create("/app/later", "");
+        await Until(() => _settings["later"] is not null);
+        Assert.Equal(("production", "10"), Values);
+        Restart();
+        Assert.Equal(("production", "10"), Values);
+    }
+
+    [Fact]
+    public async Task A_new_root_that_once_had_a_child_keeps_the_saved_values()
+    {
+        _settings.Dispose();
+        await Deletion().Create("/app").Create("/app/leader").Delete("/app/leader").CommitAsync(Cancel);
+        Start();
+        Assert.Equal(("production", "10"), Values);
+    }
+
     [Fact]
     public async Task A_new_root_replaces_the_known_values_once_it_stops_gaining_settings()
     {
