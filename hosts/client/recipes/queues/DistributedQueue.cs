@@ -7,8 +7,8 @@ namespace Quorate;
 /// <remarks>
 /// Each item is a znode named <c>PATH/items/ID-item-NUMBER</c>. A client dequeues an item by deleting it, so no other client receives the
 /// item, and it is lost if that client then fails. The client also creates a short-lived <c>PATH/items/receipt-ID</c>, from which it learns
-/// the outcome if the reply is lost. Waiting consumers queue for a <see cref="DistributedLock"/> at <c>PATH/line</c>; only the lock holder
-/// watches the item list.
+/// the outcome if the reply is lost, or <c>PATH/receipt-ID</c> if an ACL denies that. Waiting consumers queue for a
+/// <see cref="DistributedLock"/> at <c>PATH/line</c>; only the lock holder watches the item list.
 /// </remarks>
 public sealed class DistributedQueue
 {

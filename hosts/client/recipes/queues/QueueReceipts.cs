@@ -7,7 +7,12 @@ namespace Quorate;
 /// </remarks>
 internal sealed class QueueReceipts(QuorateSession session, string parent)
 {
+    private const string Prefix = "receipt-";
+
     private string? _previous;
+
+    /// <summary>Whether the ACL of the items' parent admits no receipts, so that they are created one level higher.</summary>
+    private bool _isParentClosed;
 
     /// <summary>
     /// Deletes the first of the given items, or all of them, and returns how many. Returns 0 if another consumer was first. Cancellation
@@ -33,6 +38,10 @@ internal sealed class QueueReceipts(QuorateSession session, string parent)
                     return 0;
                 _previous = null;
             }
+            catch (TransactionFailedException denial) when (!_isParentClosed && DeniesReceipt(denial))
+            {
+                _isParentClosed = true;
+            }
             catch (QuorateException refusal) when (IsRefusal(refusal))
             {
                 if (older.Length > 0)
@@ -55,13 +64,17 @@ internal sealed class QueueReceipts(QuorateSession session, string parent)
         return receipt;
     }
 
+    private static bool DeniesReceipt(TransactionFailedException failure) =>
+        failure is { Code: ErrorCode.NoAuth, Path: { } path } && ZnodePath.Name(path).StartsWith(Prefix, StringComparison.Ordinal);
+
     private static bool IsRefusal(QuorateException problem) =>
         problem is TransactionFailedException || problem.Code is ErrorCode.MarshallingError or ErrorCode.QuotaExceeded;
 
     /// <summary>Returns false if the connection was lost, and the transaction was not applied.</summary>
     private async Task<bool> TryCommit(string[] items, string[] older)
     {
-        var receipt = ZnodePath.Child(parent, string.Create(CultureInfo.InvariantCulture, $"receipt-{session.NewSeed():x16}"));
+        var home = _isParentClosed ? ZnodePath.Parent(parent) : parent;
+        var receipt = ZnodePath.Child(home, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{session.NewSeed():x16}"));
         var transaction = session.Transaction();
         foreach (var item in older)
             transaction.Create(item, kind: ZnodeKind.Ephemeral).Delete(item);   // fails if the item exists

@@ -111,10 +111,33 @@ public sealed class QueueConsumerTests : IAsyncDisposable
     {
         await Start(items: 2);
         var admin = await _producer.GetSessionAsync(Cancel);
-        await admin.SetAclAsync("/q/items", AclText.Parse(["world:anyone:rda"]), cancellationToken: Cancel);
+        await DenyCreates("/q", "/q/items");
         Assert.Equal(0, await Dequeue(_consumer, Cancel));
         await admin.SetAclAsync("/q/items", AclText.Parse(["world:anyone:rc"]), cancellationToken: Cancel);
         await Assert.ThrowsAsync<NoAuthException>(() => Dequeue(_consumer, Cancel));
+    }
+
+    [Fact]
+    public async Task A_consumer_that_may_not_create_among_the_items_survives_a_lost_reply()
+    {
+        await Start(items: 3);
+        await DenyCreates("/q/items");
+        Assert.Equal(0, await Dequeue(_consumer, Cancel));
+        LoseNextReplyToEach(OpCode.Multi, OpCode.Delete);
+        Assert.Equal(1, await Dequeue(_consumer, Cancel));
+        Assert.Equal(2, await Dequeue(_consumer, Cancel));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_consumer_without_a_receipt_reports_a_lost_reply_and_takes_no_further_item(bool waits)
+    {
+        await Start(items: 2);
+        await DenyCreates("/q", "/q/items");
+        LoseNextReplyToEach(OpCode.Delete);
+        var queue = _consumer.Queue("/q");
+        await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
+            _ = waits ? await queue.DequeueAsync(Cancel) : await queue.TryDequeueAsync(Cancel));
+        Assert.Equal(1, await Dequeue(_consumer, Cancel));
     }
 
     [Fact]
@@ -149,6 +172,24 @@ public sealed class QueueConsumerTests : IAsyncDisposable
         for (var i = 0; i < items; i++)
             paths[i] = await _producer.Queue("/q").EnqueueAsync(BitConverter.GetBytes(i), Cancel);
         return paths;
+    }
+
+    private async Task DenyCreates(params string[] parents)
+    {
+        var admin = await _producer.GetSessionAsync(Cancel);
+        foreach (var parent in parents)
+            await admin.SetAclAsync(parent, AclText.Parse(["world:anyone:rda"]), cancellationToken: Cancel);
+    }
+
+    private void LoseNextReplyToEach(params OpCode[] writes)
+    {
+        var lost = new ConcurrentDictionary<OpCode, bool>();
+        _network.Intercept = (op, send) =>
+        {
+            if (writes.Contains(op) && lost.TryAdd(op, true))
+                _network.LoseNextReply();
+            send();
+        };
     }
 
     private static QuorateConnection Connect(ClientTransport transport) =>
