@@ -33,7 +33,7 @@ public sealed partial class QuorateSession
     {
         var obstacle = _defaultAcl.Obstacle ?? InheritedAcl.Outdated.Obstacle!;
         _ = RereadChrootAcl();   // for the caller's next attempt
-        return ClientErrors.NoDefaultAcl(path, Chroot, obstacle);
+        return ClientErrors.NoDefaultAcl(path, $"the chroot {Chroot}", obstacle);
     }
 
     private async Task EnterChroot(CancellationToken cancellationToken)
@@ -53,8 +53,29 @@ public sealed partial class QuorateSession
         _chrootAclTimer = Time.CreateTimer(_ => FollowChrootAcl(), null, ChrootAclPeriod, ChrootAclPeriod);
     }
 
-    private ValueTask CreateChroot(CancellationToken cancellationToken) =>
-        _options.CreateChroot ? CreateAncestors("", Chroot, ZnodeKind.Persistent, cancellationToken) : throw MissingChroot();
+    /// <summary>Creates the chroot. Without a DefaultAcl, it is as private as its nearest existing ancestor.</summary>
+    private async Task CreateChroot(CancellationToken cancellationToken)
+    {
+        if (!_options.CreateChroot)
+            throw MissingChroot();
+        if (_options.DefaultAcl is null)
+            _defaultAcl = await ReadAncestorAcl(cancellationToken).ConfigureAwait(IsSimulated);
+        await CreateAncestors("", Chroot, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
+    }
+
+    private async Task<InheritedAcl> ReadAncestorAcl(CancellationToken cancellationToken)
+    {
+        for (var ancestor = ZnodePath.Parent(Chroot); ; ancestor = ZnodePath.Parent(ancestor))
+            try
+            {
+                var acl = await ReadInheritedAcl("", ancestor, cancellationToken).ConfigureAwait(IsSimulated);
+                return acl.Obstacle is { } obstacle ? throw ClientErrors.NoDefaultAcl(Chroot, ancestor, obstacle) : acl;
+            }
+            catch (NoNodeException) when (ancestor != "/")
+            {
+                // It is created together with the chroot.
+            }
+    }
 
     private ArgumentException MissingChroot() => new(
         $"The chroot {Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.",
@@ -103,11 +124,13 @@ public sealed partial class QuorateSession
         }
     }
 
-    private async Task<InheritedAcl> ReadChrootAcl(CancellationToken cancellationToken)
+    private Task<InheritedAcl> ReadChrootAcl(CancellationToken cancellationToken) => ReadInheritedAcl(Chroot, "/", cancellationToken);
+
+    private async Task<InheritedAcl> ReadInheritedAcl(string chroot, string path, CancellationToken cancellationToken)
     {
         try
         {
-            var (entries, _) = await GetAclAsync("/", cancellationToken).ConfigureAwait(IsSimulated);
+            var (entries, _) = await GetAcl(chroot, path, cancellationToken).ConfigureAwait(IsSimulated);
             return InheritedAcl.Of(entries) ?? InheritedAcl.Of(entries, await WhoAmIAsync(cancellationToken).ConfigureAwait(IsSimulated));
         }
         catch (QuorateException denial) when (denial.Code is ErrorCode.NoAuth or ErrorCode.Unimplemented)

@@ -119,14 +119,7 @@ public sealed partial class QuorateSession
 
     /// <summary>Returns the access control list of a znode.</summary>
     public ValueTask<ZnodeAcl> GetAclAsync(string path, CancellationToken cancellationToken = default) =>
-        Begin(Named(_acls, OpCode.GetAcl, path, static (in _, ref reader) =>
-        {
-            var reply = AclReply.Read(ref reader);
-            var rules = new List<AclRule>(reply.Acl.Count);
-            foreach (var entry in reply.Acl)
-                rules.Add(new(entry.Permissions, Encoding.UTF8.GetString(entry.Scheme), Encoding.UTF8.GetString(entry.Id)));
-            return new(rules, reply.Stat);
-        }), cancellationToken);
+        GetAcl(Chroot, path, cancellationToken);
 
     /// <summary>Sets a znode's ACL and returns the new Stat. <paramref name="aclVersion"/> is compared with Stat.Aversion.</summary>
     /// <exception cref="InvalidAclException">The list is empty, or an entry's ID is not valid for its scheme.</exception>
@@ -334,6 +327,21 @@ public sealed partial class QuorateSession
             if (end < 0)
                 return;
         }
+    }
+
+    private ValueTask<ZnodeAcl> GetAcl(string chroot, string path, CancellationToken cancellationToken)
+    {
+        Check(path);
+        var operation = _acls.Rent(OpCode.GetAcl, path, static (in _, ref reader) =>
+        {
+            var reply = AclReply.Read(ref reader);
+            var rules = new List<AclRule>(reply.Acl.Count);
+            foreach (var entry in reply.Acl)
+                rules.Add(new(entry.Permissions, Encoding.UTF8.GetString(entry.Scheme), Encoding.UTF8.GetString(entry.Id)));
+            return new(rules, reply.Stat);
+        }, ErrorCode.Ok);
+        ZnodePath.Write(operation.Writer, chroot, path);
+        return Begin(operation, cancellationToken);
     }
 
     /// <summary>Returns whether a znode exists, even if this session may not read it.</summary>

@@ -41,9 +41,9 @@ internal static class ClientErrors
     };
 
     /// <summary>Creates the exception for a create without an ACL in a private chroot whose ACL cannot be used.</summary>
-    public static QuorateException NoDefaultAcl(string path, string chroot, string obstacle) => new(
+    public static QuorateException NoDefaultAcl(string path, string source, string obstacle) => new(
         ErrorCode.InvalidAcl, OpCode.Create, path,
-        $"{path} was not created. It cannot inherit the ACL of the chroot {chroot}: {obstacle}. Set QuorateOptions.DefaultAcl, or --acl "
+        $"{path} was not created. It cannot inherit the ACL of {source}: {obstacle}. Set QuorateOptions.DefaultAcl, or --acl "
         + "for a command. auth::cdrwa admits only this client's identity.");
 
     /// <summary>Creates the exception for a recipe that cannot create its znodes, because the chroot was deleted.</summary>

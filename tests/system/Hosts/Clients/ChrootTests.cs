@@ -34,6 +34,29 @@ public abstract class ChrootTests : TwoServers
         Assert.Equal("data"u8.ToArray(), (await connection.GetDataAsync("/last", Cancel)).Data);
     }
 
+    [Theory, InlineData("/app"), InlineData("/team/app")]
+    public async Task A_created_chroot_gets_the_ACL_of_its_private_ancestor(string below)
+    {
+        await Protect("auth::cdrwa");
+        await using var owner = new QuorateConnection(Private);
+        await using var connection = new QuorateConnection(Private with { ConnectionString = Options.ConnectionString + below });
+        await connection.CreateAsync("/secret", cancellationToken: Cancel);
+        foreach (var path in (string[])[ZnodePath.Parent(below), below, $"{below}/secret"])
+            Assert.Equal(await AclOf(owner, "/"), await AclOf(owner, path));
+    }
+
+    [Fact]
+    public async Task A_chroot_is_not_created_without_DefaultAcl_if_the_ACL_of_its_parent_cannot_be_used()
+    {
+        await Protect("auth::cdrw");
+        var options = Private with { ConnectionString = $"{Options.ConnectionString}/app" };
+        await using var refused = new QuorateConnection(options);
+        var refusal = await Assert.ThrowsAsync<QuorateException>(async () => await refused.GetSessionAsync(Cancel));
+        Assert.Matches("masked.*DefaultAcl", refusal.Message);
+        await using var connection = new QuorateConnection(options with { DefaultAcl = AclRule.Creator });
+        Assert.Equal("digest", Assert.Single(await AclOf(connection, "/")).Scheme);
+    }
+
     [Fact]
     public async Task A_session_that_protects_its_chroot_creates_private_znodes_at_once()
     {
