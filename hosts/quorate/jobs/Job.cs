@@ -43,6 +43,9 @@ internal sealed class Job : IAsyncDisposable
     /// <summary>Called to register, update or deregister the program's service instance. It must not block.</summary>
     public Action<JobAction>? Listing { get; set; }
 
+    /// <summary>Whether the program was killed because its guard process had died.</summary>
+    public bool HasLostGuard { get; private set; }
+
     /// <summary>Starts all thread pool threads up front, and keeps them alive. Call it before the first use of the pool.</summary>
     /// <remarks>The program can exhaust the process limit, and .NET aborts if it cannot start a thread.</remarks>
     public static void ReserveThreads()
@@ -110,8 +113,10 @@ internal sealed class Job : IAsyncDisposable
         signals.PassTo(null);
         // Trust the guard's exit report only if it predates the end of the wait loop. After that, this process may have killed the program,
         // which the guard would misreport as the program exiting on its own.
-        return _ended.Task.IsCompleted && await _ended.Task is var (code, wasStopped, reportedAt) && reportedAt <= overAt
-            ? (code, wasStopped) : (InterruptSignal.Signalled + UnixProcess.Kill, isLate);
+        if (_ended.Task.IsCompleted && await _ended.Task is var (code, wasStopped, reportedAt) && reportedAt <= overAt)
+            return (code, wasStopped);
+        HasLostGuard = !isLate;
+        return (InterruptSignal.Signalled + UnixProcess.Kill, isLate);
 
         void SendLease()
         {

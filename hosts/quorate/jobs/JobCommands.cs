@@ -114,6 +114,8 @@ internal static class JobCommands
                     var held = Stopwatch.StartNew();
                     var times = JobTimes.UnderLease(client.SessionTimeout, parsed.GetValue(options.KillAfter));
                     var (code, wasStopped) = await job.Run(parsed.GetRequiredValue(options.Program), times, signals, (lease, client));
+                    if (job.HasLostGuard && !restarts)
+                        return JobOptions.Fail("the program was stopped because its guard process died. Check for unfinished work.");
                     if (!wasStopped)
                     {
                         if (!cancel.IsCancellationRequested)

@@ -167,7 +167,7 @@ public sealed class JobTests : IAsyncLifetime
         var token = await Writes(cancel);
         using var second = Start("lock");
         Signals.Send(first.Guard, Signals.Kill);
-        Assert.Equal(128 + Signals.Kill, await first.Exit(cancel));
+        Assert.Equal(125, await first.Exit(cancel));
         await NextWrites(token, cancel);
     }
 

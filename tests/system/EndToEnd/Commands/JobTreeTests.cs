@@ -75,10 +75,10 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     /// </summary>
     [Fact]
     public async Task Orphans_outside_the_job_are_reaped_by_quorate_but_not_killed_when_the_guard_process_dies() =>
-        Assert.Equal("137 ended runs", await shell.Run("""
+        Assert.Equal("125 ended runs", await shell.Run("""
             program older 'read x <go; (sleep 600 >/dev/null 2>&1 & echo $! >bystander)
                 for i in 1 2; do p=$(sleep 0.1 >/dev/null & echo $!); while [ -e /proc/$p ]; do sleep 0.05; done; done; echo >up'
-            (sh older & exec $LOCK sh -c 'echo $$ $PPID >pids; echo >go; exec sleep 600') & read <up; read p guard <pids
+            (sh older & exec $LOCK sh -c 'echo $$ $PPID >pids; echo >go; exec sleep 600' 2>/dev/null) & read <up; read p guard <pids
             kill -KILL $guard; wait $!; echo $? $(state $p) $(state $(<bystander)); kill $(<bystander)
             """));
 
