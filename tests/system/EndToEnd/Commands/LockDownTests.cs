@@ -68,6 +68,9 @@ public sealed partial class LockDownTests : IAsyncLifetime
         await using var registration = await billing.Registry.RegisterAsync(Instance, Cancel);
         await using var view = await billing.Registry.DiscoverAsync("billing", Cancel);
         Assert.Single(view.Instances);
+        // The receipt of the dequeue is deleted in the background, which must not happen during the check.
+        await using (var items = await billing.OpenTreeCacheAsync("/queues/a/items", cancellationToken: Cancel))
+            await items.ReadSnapshotsAsync(Cancel).FirstAsync(static snapshot => snapshot.Count == 2, Cancel);
 
         await AssertProtected(
             "/billing", "/billing/jobs/billing/record", $"/billing{registration.Path}", $"/billing{exclusive.HolderPath}");

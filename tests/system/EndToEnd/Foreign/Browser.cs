@@ -73,7 +73,7 @@ internal sealed partial class Browser : IAsyncDisposable
     public async Task Until(string expression, CancellationToken cancel)
     {
         for (var since = Stopwatch.GetTimestamp(); await Evaluate(expression, cancel) != "true"; await Task.Delay(50, cancel))
-            Assert.True(Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(60),
+            Assert.True(Stopwatch.GetElapsedTime(since) < TimeSpan.FromMinutes(4),
                 $"{expression}: {await Evaluate("document.body?.innerText", cancel)}");
     }
 

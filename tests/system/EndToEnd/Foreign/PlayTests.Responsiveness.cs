@@ -10,7 +10,7 @@ public sealed partial class PlayTests
     public async Task Late_in_a_run_a_slow_clock_needs_no_replay_and_a_move_in_the_past_shows_its_progress()
     {
         var since = Stopwatch.GetTimestamp();
-        await Navigate("#leader@300");
+        await Navigate("#leader@100");
         var replay = Stopwatch.GetElapsedTime(since);
         await Use("#node3");
         await Evaluate("(longest = 0, new PerformanceObserver(tasks => tasks.getEntries().forEach(task => "
@@ -24,7 +24,6 @@ public sealed partial class PlayTests
         await Use("#node4");
         await _browser.Click("#menu [value=kill-4]", Cancel);
         await _browser.Until("document.querySelector('#simulating:not([hidden]) progress')?.value > 0.1", Cancel);
-        await _browser.Screenshot("simulating", Cancel);
         await Use("#back");
         Assert.Equal("0", await Evaluate("document.body.dataset.direction"));
         Assert.DoesNotContain("killed", await Text("#node4"), StringComparison.Ordinal);

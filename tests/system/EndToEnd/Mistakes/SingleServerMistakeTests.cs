@@ -44,7 +44,7 @@ public sealed class SingleServerMistakeTests : IDisposable
     public async Task The_suggested_command_for_a_missing_myid_quotes_its_path_for_the_shell(string name)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs sh");
-        var data = Directory.CreateDirectory(_folder[name]).FullName;
+        var data = Directory.CreateDirectory(Path.Combine(_folder[name], "data")).FullName;
         var config = new ZooConfig().AddFile(_folder.Write("zoo.cfg", "server.1=127.0.0.1:1:2;3\nserver.2=127.0.0.1:4:5;6\n"));
         config.AddOption("dataDir", data, null);
         var advice = Assert.Throws<StartRefusedException>(() => config.Build()).Message.Split("as in: ")[1].TrimEnd('.');

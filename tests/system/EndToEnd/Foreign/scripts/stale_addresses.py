@@ -24,6 +24,7 @@ def start(name, member, addresses):
         "::1 here.test three.test\n127.0.0.1 here.test\n" + "".join(f"{address} three.test\n" for address in addresses))
     pathlib.Path(f"{name}.cfg").write_text(
         f"dataDir={name}\npreAllocSize=4096\nquorate.peerSecret=the-secret-of-all-members\nserver.1=here.test:2001:3001;2181\n"
+        "quorate.autopilot=false\n"   # otherwise the empty server replaces the real member during its restart
         "server.2=here.test:2002:3002;2182\nserver.3=three.test:2003:3003;three.test:2183\n")
     machine = ["unshare", "--mount", "sh", "-c", 'mount --bind $0 /etc/hosts && RESOLV_MULTI=on exec "$@"', f"{name}.hosts"]
     with open(f"{name}.log", "a") as log:
