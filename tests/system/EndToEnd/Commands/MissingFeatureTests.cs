@@ -81,7 +81,9 @@ public sealed class MissingFeatureTests : IDisposable
         _folder.Write("member-1/zoo.cfg", $"""
             dataDir={PropertiesFile.Quote(_folder["member-1/data"])}
             quorate.myId=1
-            server.1=127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()};127.0.0.1:{port}
+            clientPort={port}
+            clientPortAddress=127.0.0.1
+            server.1=127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}
             """);
         using var ensemble = new CommandProcess(With(library, "ensemble", "--dir", _folder.Path));
         while (!ensemble.Output.Contains("Ctrl-C", StringComparison.Ordinal))

@@ -52,12 +52,15 @@ public sealed class AvailabilityTests
         Assert.Superset(new HashSet<int> { 4, 5 }, served[5..].ToHashSet());
     }
 
-    [Fact]
-    public void The_final_availability_check_skips_a_member_whose_disk_was_wiped()
+    [Theory]
+    [InlineData("no", new[] { 1, 2 })]
+    [InlineData("yes", new[] { 1, 2, 2, 3, 3 })]
+    public void The_final_availability_check_includes_a_wiped_member_only_if_new_disks_are_accepted(string accepts, int[] served)
     {
-        var world = new World(ScenarioText.Parse($"{Small}calm 30s core=1,2 others=down\nat 2.5s wipe 3 for 100ms"));
+        var world = new World(ScenarioText.Parse(
+            $"settings acceptsNewDisks={accepts}\n{Small}calm 30s core=1,2 others=down\nat 2.5s wipe 3 for 100ms"));
         Assert.Null(world.Run().Violation);
-        Assert.Equal([1, 2], MembersThatServedNewClients(world).Order());
+        Assert.Equal(served, MembersThatServedNewClients(world).Order());
     }
 
     [Theory]
