@@ -69,7 +69,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>Whether the server has recovered, and belongs to no cluster.</summary>
     public bool IsEmpty => IsUp && _hasRecovered && Server!.Identity.Ensemble == 0;
 
-    /// <summary>Whether a server has found the disk empty since it was last wiped or reverted. A wipe may also put an old disk back.</summary>
+    /// <summary>Whether a server has found the disk empty since the last wipe or revert. A wipe may also put an old disk back.</summary>
     public bool HasNewDisk { get; private set; }
 
     /// <summary>The disk id that the member had when it took over from ZooKeeper, or 0 if it has not taken over.</summary>
