@@ -68,7 +68,8 @@ internal enum PeerKind : byte
     /// <summary>Forwards an operator's request to stop all writes to the leader.</summary>
     StopWrites = 45,
     /// <summary>
-    /// Carries the digest of the state that the sender imported from ZooKeeper. It is sent to the first leader after a takeover.
+    /// Carries the digest of the state that the sender imported from ZooKeeper. Followers report it to the first leader after a takeover.
+    /// The leader sends its own to a follower that must adopt it.
     /// </summary>
     ImportedState = 46,
     /// <summary>

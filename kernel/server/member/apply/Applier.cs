@@ -53,7 +53,7 @@ internal sealed class Applier(
             var command = CommandCodec.Read(entry.Body);
             if (context.Machine.IsRejectedBy(command))
             {
-                _raft.RejectImport("The state that this member imported from ZooKeeper differs from the cluster's.", context.Now);
+                _raft.RejectImport(ImportReset.StateDiffers, context.Now);
                 return;
             }
             incarnation.RestartIfForgotten(command, effects);

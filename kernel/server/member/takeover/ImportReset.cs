@@ -12,6 +12,8 @@ namespace Quorate.Kernel.Members;
 /// </remarks>
 internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, SnapshotInstaller installer)
 {
+    public const string StateDiffers = "The state that this member imported from ZooKeeper differs from the cluster's.";
+
     private enum Step : byte
     {
         None,

@@ -18,6 +18,7 @@ internal sealed class TakeoverAgreement(
     private readonly Digest?[] _states = new Digest?[byte.MaxValue + 1];   // each member's import digest, as reported in _term
     private Term _term;
     private Instant _awaitedUntil, _reportAt;
+    private ServerId _adopter;   // the voter that this leader last told to adopt its state in _term, if any
 
     /// <summary>
     /// Advances the agreement on the cluster id and import digest. It needs no timer, because the server runs a step at least once per
@@ -45,14 +46,24 @@ internal sealed class TakeoverAgreement(
             Adopt(sender.Ensemble, effects);
     }
 
-    /// <summary>Records the digest of another member's imported state.</summary>
+    /// <summary>Records the digest of a follower's imported state, or gives up this member's state for the leader's.</summary>
     public void StateReceived(ServerId from, in PeerMessage message)
     {
         if (message.Term != _raft.Term || message.Body.Length != Digest.Bytes)
             return;
         RestartInNewTerm();
-        _states[from.Value] = Digest.Read(message.Body);
+        var state = Digest.Read(message.Body);
+        _states[from.Value] = state;
+        if (from == _raft.Leader && IsComparable && state != context.Machine.ContentDigest)
+            _raft.RejectImport(ImportReset.StateDiffers, context.Now);
     }
+
+    /// <summary>
+    /// Whether this member has applied the leader's no-op entry and nothing else. No imported transaction follows that entry, so all
+    /// members should have the same state.
+    /// </summary>
+    private bool IsComparable =>
+        _raft.IsProvisional && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !_raft.IsChanging;
 
     private ulong? FindCommittedId()
     {
@@ -77,19 +88,22 @@ internal sealed class TakeoverAgreement(
             housekeeping.Begin();
     }
 
-    /// <summary>
-    /// Once the no-op entry is applied, followers report their digests and the leader chooses one. No imported transaction follows that
-    /// entry, so the digests are comparable.
-    /// </summary>
+    /// <summary>Followers report their digests, and the leader proposes the one that a majority has.</summary>
+    /// <remarks>
+    /// A state that only a minority has could be lost with the leader. The others would discard theirs, and none could ever serve.
+    /// </remarks>
     private void CompareStates(Effects effects)
     {
-        if (_raft.Leader == default || context.Machine.AppliedTerm != _raft.Term || _raft.IsChanging)
+        if (!IsComparable)
             return;
         RestartInNewTerm();
+        _states[context.Settings.Id.Value] = context.Machine.ContentDigest;
         if (!_raft.IsEstablishedLeader)
-            Report(effects);
-        else if (ChooseState() is { } state)
+            Report(_raft.Leader, effects);
+        else if (FindMajorityState() is { } state)
             reconfigurer.ProposeFirstMembership(EnsembleId.Draw(_raft.Identity.Ensemble, context.Random), state);
+        else if (_adopter != default || !AwaitsReports())
+            SpreadOwnState(effects);
     }
 
     private void RestartInNewTerm()
@@ -98,38 +112,58 @@ internal sealed class TakeoverAgreement(
             return;
         Array.Clear(_states);
         _term = _raft.Term;
+        _adopter = default;
         _reportAt = context.Now.Instant;
         _awaitedUntil = context.Now.Instant + ElectionTimeoutsAwaited * context.Settings.ElectionTimeout;
     }
 
-    private void Report(Effects effects)
+    private void Report(ServerId to, Effects effects)
     {
         if (context.Now.Instant < _reportAt)
             return;
         _reportAt = context.Now.Instant + context.Settings.HeartbeatInterval;
         Span<byte> body = stackalloc byte[Digest.Bytes];
         context.Machine.ContentDigest.Write(body);
-        context.Links.Send(_raft.Leader, PeerKind.ImportedState, body, effects);
+        context.Links.Send(to, PeerKind.ImportedState, body, effects);
+    }
+
+    private Digest? FindMajorityState()
+    {
+        var own = context.Machine.ContentDigest;
+        // An adopter may no longer have the state that it reported, so only the leader's own state can still win.
+        if (_adopter != default)
+            return IsMajority(voter => StateOf(voter) == own) ? own : null;
+        foreach (var voter in _raft.Membership.Voters)
+            if (StateOf(voter) is { } state && IsMajority(other => StateOf(other) == state))
+                return state;
+        return null;
+    }
+
+    /// <summary>Returns whether the leader still waits for voters that could complete a majority for one of the states.</summary>
+    private bool AwaitsReports()
+    {
+        foreach (var voter in _raft.Membership.Voters)
+            if (StateOf(voter) is { } state && IsMajority(other => (StateOf(other) ?? state) == state))
+                return context.Now.Instant < _awaitedUntil;
+        return false;
     }
 
     /// <summary>
-    /// Returns the majority's digest, or else this leader's; null while waiting for voters that could still complete a majority.
+    /// Tells a voter with a different state to adopt this leader's. One adopts at a time, so the others can still elect a leader.
     /// </summary>
-    private Digest? ChooseState()
+    private void SpreadOwnState(Effects effects)
     {
-        _states[context.Settings.Id.Value] = context.Machine.ContentDigest;
-        var membership = _raft.Membership;
-        var isMajorityPossible = false;
-        foreach (var voter in membership.Voters)
-        {
-            if (StateOf(voter) is not { } state)
-                continue;
-            if (membership.SpareVoters(other => StateOf(other) == state) >= 0)
-                return state;
-            isMajorityPossible |= membership.SpareVoters(other => (StateOf(other) ?? state) == state) >= 0;
-        }
-        return isMajorityPossible && context.Now.Instant < _awaitedUntil ? null : context.Machine.ContentDigest;
+        foreach (var voter in _raft.Membership.Voters)
+            if (!CanAdopt(_adopter) && CanAdopt(voter.Id))
+                _adopter = voter.Id;
+        if (CanAdopt(_adopter))
+            Report(_adopter, effects);
     }
+
+    private bool CanAdopt(ServerId voter) =>
+        _states[voter.Value] is { } state && state != context.Machine.ContentDigest && _raft.IsResponsive(voter, context.Now);
+
+    private bool IsMajority(Predicate<Member> counts) => _raft.Membership.SpareVoters(counts) >= 0;
 
     private Digest? StateOf(Member voter) => _states[voter.Id.Value];
 }

@@ -120,6 +120,29 @@ public class DifferingImportTests
                 }
             }, iter: 150);
 
+    /// <summary>The leader, and with five members one more, stops after each number of steps in turn.</summary>
+    [Theory, InlineData("abc"), InlineData("abb"), InlineData("aab"), InlineData("abcde"), InlineData("abbcc"), InlineData("aaabb")]
+    public void The_others_serve_one_state_and_discard_at_most_one_per_leader_if_the_first_leader_stops_for_good(string states)
+    {
+        for (var (steps, hasAgreed) = (0, false); !hasAgreed; steps++)
+        {
+            var world = new TakeoverWorld(states.Length, (ulong)steps, Small);
+            var members = states.Select((state, i) => Follow(world, i + 1, state, length: i == 0 ? 12 : 10)).ToArray();
+            Array.ForEach(members, static member => member.TakeOver(1));
+            Assert.True(world.StepUntil(() => members.Any(static member => member.Server.Leads)));
+            var leader = members.First(static member => member.Server.Leads);
+            var left = steps;
+            world.StepUntil(() => left-- == 0);
+            hasAgreed = world.Agree();
+            leader.Stop();
+            if (states.Length == 5)
+                members.First(member => member != leader).Stop();
+
+            Assert.True(world.Until(world.Agree), $"They do not serve if the leader stops after {steps} steps.");
+            Assert.All(members, member => Assert.InRange(member.Warnings.Count(static text => text.Contains("differs from")), 0, 2));
+        }
+    }
+
     /// <summary>
     /// Transaction 3 creates an ephemeral znode for an unknown session. One member sees it while tailing ZooKeeper's log, and the others
     /// see it during their initial import. Both paths must give the same result.
