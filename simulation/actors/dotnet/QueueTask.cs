@@ -7,8 +7,8 @@ internal sealed class QueueTask(DotnetProgram program) : DotnetTask(program)
 
     public override void CheckIdle()
     {
-        if (!Program.IsClosing)
-            Checkers.Results.CheckNoItemLost(Client);
+        if (Program is { IsClosing: false, Connection.Current: { } session })
+            Checkers.Results.CheckNoItemLost(Client, session.Id);
     }
 
     public override void CheckSettled(SessionId session, Zxid seen) => Checkers.Results.CheckReceipts(Client, session);

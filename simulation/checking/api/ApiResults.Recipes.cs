@@ -50,15 +50,16 @@ internal sealed partial class ApiResults
     public void DequeueEnded(ApiCall call) => _consumers[call.Client] = (_consumers[call.Client].Calls - 1, World.Now);
 
     /// <summary>
-    /// Checks that a client without a dequeue call in progress has returned every item that it took, unless the session that took it has
-    /// ended. The program must not be closing its connection.
+    /// Checks that a client without a dequeue call in progress has returned every item that its current session took, unless that session
+    /// has ended. The program must not be closing its connection.
     /// </summary>
-    public void CheckNoItemLost(int client)
+    /// <remarks>The session of an earlier program can be alive too, if that program closed its connection while it was cut off.</remarks>
+    public void CheckNoItemLost(int client, SessionId session)
     {
         if (_consumers.GetValueOrDefault(client).Calls > 0)
             return;
-        foreach (var (taker, item, session) in _taken)
-            if (taker == client && sessions.IsOpen(session))
+        foreach (var (_, item, taker) in _taken)
+            if (taker == session && sessions.IsOpen(session))
                 Report($"Client {client} took '{item}' and has not returned it, although its session {session} is alive.");
     }
 
