@@ -63,6 +63,9 @@ internal enum Bug
     NoSnapshotSent,
     [Planted("Catching up", 3, "A leader trims the entries that follow a snapshot which it is still sending.")]
     JournalNotPinned,
+    [Planted("Catching up", 3, "A leader sends the next window of a snapshot only after an election timeout.",
+        Scenario = "a-large-snapshot-through-a-small-window")]
+    SnapshotAckIgnored,
 
     [Planted("Catching up", 3, "A follower gets a snapshot instead of entries that only the leader's journal still has.")]
     JournalNotRead,

@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// load, each member that can start must catch up and serve a new client. Then the leader is cut off and a bare majority must keep serving,
 /// which proves that each remaining voter counts toward the quorum.
 /// </summary>
-internal sealed class Availability(World world) : Checker
+internal sealed class Availability(World world) : MemberChecker
 {
     /// <summary>
     /// The most snapshots that a member may install from one leader after all faults have ended. It may finish a transfer that was in
@@ -26,6 +26,7 @@ internal sealed class Availability(World world) : Checker
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly int[] _snapshots = new int[world.Scenario.Servers];   // for each member, snapshots installed under the current leader
+    private readonly double[] _windows = new double[world.Scenario.Servers];   // for each member, data received since the last new client
     private Membership _membership = Membership.Empty;
     private int _newClients;
     private bool _isPartitioned;
@@ -73,6 +74,20 @@ internal sealed class Availability(World world) : Checker
             return;
         if (++_snapshots[server.Node] > SnapshotsMax)
             Report($"All faults have ended, but member {member} has installed {SnapshotsMax + 1} snapshots of one leader.");
+    }
+
+    /// <summary>Counts entries and snapshot portions in units of the most that the sender's limits allow in one round trip.</summary>
+    public override void Receives(MemberComputer member, ServerId from, ReadOnlySpan<byte> frame)
+    {
+        if (world.Phase != Phase.Healed)
+            return;
+        var limits = world.Members[world.NodeOf(from)].Limits;
+        _windows[member.Node] += PeerCodec.KindOf(frame) switch
+        {
+            PeerKind.Append => frame.Length / ((double)limits.InflightFrames * limits.PeerFrameBytes),
+            PeerKind.SnapshotChunk => frame.Length / Math.Max(limits.SnapshotBytesInFlight, limits.PeerFrameBytes / 8.0),
+            _ => 0,
+        };
     }
 
     /// <summary>
@@ -128,7 +143,7 @@ internal sealed class Availability(World world) : Checker
         var began = world.Now;
         var clients = servers.Where(MustServe).Where(HasRoom).Select(server => (Server: server, Computer: StartNewClient(server))).ToList();
         var unserved = clients.Where(client => MustServe(client.Server) && !client.Computer.IsFinished).Select(static it => it.Server);
-        var hasPassed = world.RunUntilProgress(() => !unserved.Any());
+        var hasPassed = AwaitService(unserved);
         if (hasPassed && world.FaultAtlas.Loss is null && unserved.Any())
         {
             var waits = unserved.Select(server => Waits.Of(server, world) ?? new($"{server.Name} serves no new client", began)).ToList();
@@ -137,6 +152,24 @@ internal sealed class Availability(World world) : Checker
         }
         clients.ForEach(static client => client.Computer.Finish());
         return world.Checkers.Violation is null;
+    }
+
+    /// <summary>Runs until no server is left in the given query, or the time is up. Returns false if a violation was found.</summary>
+    /// <remarks>
+    /// A scenario's windows can be so small that the load fills them. A member that lags then receives no more than the follower that
+    /// paces the clients, and cannot gain on it. So the load ends, and the member gets back a round trip for each window that it received.
+    /// </remarks>
+    private bool AwaitService(IEnumerable<MemberComputer> unserved)
+    {
+        Array.Clear(_windows);
+        if (!world.RunUntilProgress(() => !unserved.Any()))
+            return false;
+        if (!unserved.Any())
+            return true;
+        foreach (var client in world.Actors)
+            client.Finish();
+        var roundTrips = Math.Floor(unserved.Min(server => _windows[server.Node]));
+        return world.RunUntil(() => !unserved.Any(), world.Now + roundTrips * 2 * world.Liveness.Hop);
     }
 
     /// <summary>
