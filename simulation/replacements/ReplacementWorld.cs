@@ -44,7 +44,10 @@ internal static class ReplacementWorld
                 $"cut {id} | others for {time}ms", "transfer leader");
             faults.Add($"at {1000 * second + chance.Below(1000)}ms {fault}");
         }
-        return Deployments.WithFaults(scenario with { Storm = TimeSpan.FromSeconds(storm) }, faults) with
+        // A pause can raise the election timeout, and the autopilot needs up to two surveys of two timeouts for each machine.
+        var slowestRound = order.Count * (4 * scenario.Settings.ElectionTimeoutMax + TimeSpan.FromSeconds(2));
+        var length = TimeSpan.FromSeconds(Math.Max(storm, slowestRound.TotalSeconds));
+        return Deployments.WithFaults(scenario with { Storm = length }, faults) with
         {
             Expectations = [new(ScenarioValueText.Name(FaultClass.Wipe), order.Count)],
         };
