@@ -11,7 +11,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class TakeoverAgreement(
     ServerContext context, Lifecycle lifecycle, Reconfigurer reconfigurer, Bootstrap bootstrap, LeaderHousekeeping housekeeping)
 {
-    /// <summary>How many election timeouts a leader waits for more voters to report, while no digest has a majority.</summary>
+    /// <summary>How many election timeouts a leader waits for more voters to report, or for one to adopt its state.</summary>
     private const int ElectionTimeoutsAwaited = 10;
 
     private readonly Raft _raft = context.Raft;
@@ -100,7 +100,7 @@ internal sealed class TakeoverAgreement(
         _states[context.Settings.Id.Value] = context.Machine.ContentDigest;
         if (!_raft.IsEstablishedLeader)
             Report(_raft.Leader, effects);
-        else if (FindMajorityState() is { } state)
+        else if (ChooseState() is { } state)
             reconfigurer.ProposeFirstMembership(EnsembleId.Draw(_raft.Identity.Ensemble, context.Random), state);
         else if (_adopter != default || !AwaitsReports())
             SpreadOwnState(effects);
@@ -114,8 +114,10 @@ internal sealed class TakeoverAgreement(
         _term = _raft.Term;
         _adopter = default;
         _reportAt = context.Now.Instant;
-        _awaitedUntil = context.Now.Instant + ElectionTimeoutsAwaited * context.Settings.ElectionTimeout;
+        BeginWait();
     }
+
+    private void BeginWait() => _awaitedUntil = context.Now.Instant + ElectionTimeoutsAwaited * context.Settings.ElectionTimeout;
 
     private void Report(ServerId to, Effects effects)
     {
@@ -127,12 +129,13 @@ internal sealed class TakeoverAgreement(
         context.Links.Send(to, PeerKind.ImportedState, body, effects);
     }
 
-    private Digest? FindMajorityState()
+    /// <summary>Returns the majority's digest, or the leader's if an adopter is overdue, as with a stuck disk. Otherwise null.</summary>
+    private Digest? ChooseState()
     {
         var own = context.Machine.ContentDigest;
         // An adopter may no longer have the state that it reported, so only the leader's own state can still win.
         if (_adopter != default)
-            return IsMajority(voter => StateOf(voter) == own) ? own : null;
+            return IsMajority(voter => StateOf(voter) == own) || context.Now.Instant >= _awaitedUntil ? own : null;
         foreach (var voter in _raft.Membership.Voters)
             if (StateOf(voter) is { } state && IsMajority(other => StateOf(other) == state))
                 return state;
@@ -149,13 +152,17 @@ internal sealed class TakeoverAgreement(
     }
 
     /// <summary>
-    /// Tells a voter with a different state to adopt this leader's. One adopts at a time, so the others can still elect a leader.
+    /// Tells a voter with a different state to adopt this leader's. The others keep their logs, so they can still elect a leader.
     /// </summary>
     private void SpreadOwnState(Effects effects)
     {
         foreach (var voter in _raft.Membership.Voters)
-            if (!CanAdopt(_adopter) && CanAdopt(voter.Id))
-                _adopter = voter.Id;
+        {
+            if (CanAdopt(_adopter) || !CanAdopt(voter.Id))
+                continue;
+            _adopter = voter.Id;
+            BeginWait();
+        }
         if (CanAdopt(_adopter))
             Report(_adopter, effects);
     }

@@ -143,6 +143,18 @@ public class DifferingImportTests
         }
     }
 
+    [Theory, InlineData("abc"), InlineData("abcde")]
+    public void The_others_serve_if_a_members_disk_gets_stuck_while_it_adopts_the_leaders_state(string states)
+    {
+        var world = new TakeoverWorld(states.Length, 1, Small);
+        var members = states.Select((state, i) => Follow(world, i + 1, state)).ToArray();
+        Array.ForEach(members, static member => member.TakeOver(1));
+        Assert.True(world.StepUntil(() => members.Any(static member => member.Server.Raft.IsImportRejected)));
+        var adopter = members.Single(static member => member.Server.Raft.IsImportRejected);
+        adopter.IsDiskStuck = true;
+        Assert.True(world.Until(() => Agree([.. members.Except([adopter])])));
+    }
+
     /// <summary>
     /// Transaction 3 creates an ephemeral znode for an unknown session. One member sees it while tailing ZooKeeper's log, and the others
     /// see it during their initial import. Both paths must give the same result.

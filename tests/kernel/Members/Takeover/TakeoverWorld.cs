@@ -117,6 +117,9 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         /// <summary>The warnings and errors that the member has logged, across restarts.</summary>
         public List<string> Warnings { get; } = [];
 
+        /// <summary>Whether the disk completes no more requests.</summary>
+        public bool IsDiskStuck { get; set; }
+
         public void CatchUp(bool hasEnded = false)
         {
             foreach (var found in _source.Read(_tail, hasEnded))
@@ -217,6 +220,8 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
         protected override void RequestDisk(in Effect request, ReadOnlySpan<byte> bytes)
         {
+            if (IsDiskStuck)
+                return;
             var (outcome, found) = Disk.Perform(request, bytes);
             Post(InputKind.DiskDone, request.Ticket.Value, found, outcome);
         }
