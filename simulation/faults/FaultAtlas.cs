@@ -22,6 +22,8 @@ internal sealed class FaultAtlas(World world) : Checker
     private readonly LogIndex[] _knownCommitted = new LogIndex[byte.MaxValue + 1];
     // Indexed by server id: the newest entry that the member had written when it last started with new corruption.
     private readonly LogPosition[] _lost = new LogPosition[byte.MaxValue + 1];
+    // Indexed by server id: the first entry that was missing from the middle of the member's log at its last start, if any.
+    private readonly LogIndex?[] _gaps = new LogIndex?[byte.MaxValue + 1];
     private LogPosition _committed;
 
     /// <summary>
@@ -118,6 +120,7 @@ internal sealed class FaultAtlas(World world) : Checker
         }
         if (member.Disk.Corruption.IsUndetected && world.DiskFirst is { } writes)
             _lost[member.Id.Value] = writes.NewestOf(member.Id);
+        _gaps[member.Id.Value] = member.Disk.Corruption.HasHappened ? DurableLog.Of(member.Disk).FirstGap : null;
         member.Disk.Corruption.Detected();
     }
 
@@ -154,17 +157,20 @@ internal sealed class FaultAtlas(World world) : Checker
     }
 
     /// <summary>Returns whether a member is running, and has either the lost entry or a log from a later term that supersedes it.</summary>
-    private static bool CanSupply(MemberComputer holder, LogPosition lost) =>
+    private bool CanSupply(MemberComputer holder, LogPosition lost) =>
         holder.IsUp && HasEntry(holder)(DurableLog.Of(holder.Disk).Last is var last && last.Term > lost.Term ? last : lost);
 
     /// <summary>
     /// Returns a predicate for the log entries that the given member holds, or will hold after it starts. Recovery discards all entries
-    /// after a corrupt one, so they count only while the member keeps running with the corruption undetected.
+    /// after a corrupt one, so they count only while the member keeps running with that corruption undetected.
     /// </summary>
-    private static Predicate<LogPosition> HasEntry(MemberComputer member)
+    private Predicate<LogPosition> HasEntry(MemberComputer member)
     {
         var durable = DurableLog.Of(member.Disk);
-        return member.IsUp && member.Disk.Corruption.IsUndetected ? durable.Has : durable.HasAllUpTo;
+        if (!member.IsUp || !member.Disk.Corruption.IsUndetected)
+            return durable.HasAllUpTo;
+        var discardedFrom = _gaps[member.Id.Value] is { } gap && !durable.HasEntryAt(gap) ? gap : LogIndex.Max;
+        return entry => entry.Index < discardedFrom && durable.Has(entry);
     }
 
     private bool IsOfCore(MemberComputer member) => world.Scenario.Core.Contains(member.Id);

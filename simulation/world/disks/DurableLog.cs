@@ -46,6 +46,18 @@ internal sealed class DurableLog
     public IEnumerable<(ulong Segment, LogPosition Entry)> ProvenRecords =>
         _records.Where(one => one.Record.Position.Index <= _proven).Select(static one => (one.Segment, one.Record.Position));
 
+    /// <summary>The first entry that is missing although a later one is intact, or null.</summary>
+    public LogIndex? FirstGap
+    {
+        get
+        {
+            var index = _snapshot.Next;
+            while (HasEntryAt(index))
+                index = index.Next;
+            return index < Last.Index ? index : null;
+        }
+    }
+
     /// <summary>Reads only the flushed content of a disk.</summary>
     public static DurableLog Of(SimDisk disk) => new(disk, without: default, static file => file.Flushed());
 
@@ -66,6 +78,8 @@ internal sealed class DurableLog
 
     /// <summary>Returns whether an intact snapshot covers the given index.</summary>
     public bool IsInSnapshot(LogIndex index) => index <= _snapshot;
+
+    public bool HasEntryAt(LogIndex index) => index <= _snapshot || _entries.ContainsKey(index.Value);
 
     /// <summary>Returns whether the disk has the given entry, either as a journal record or in a snapshot.</summary>
     public bool Has(LogPosition entry) =>
