@@ -44,9 +44,10 @@ internal static class ReplacementWorld
                 $"cut {id} | others for {time}ms", "transfer leader");
             faults.Add($"at {1000 * second + chance.Below(1000)}ms {fault}");
         }
-        // A pause can raise the election timeout, and the autopilot needs up to two surveys of two timeouts for each machine.
+        // A pause or a cut can raise the election timeout, and the autopilot needs up to two surveys of two timeouts for each machine.
         var slowestRound = order.Count * (4 * scenario.Settings.ElectionTimeoutMax + TimeSpan.FromSeconds(2));
-        var length = TimeSpan.FromSeconds(Math.Max(storm, slowestRound.TotalSeconds));
+        var raisesTimeout = faults.Exists(static fault => fault.Contains(" pause ") || fault.Contains(" cut "));
+        var length = TimeSpan.FromSeconds(raisesTimeout ? Math.Max(storm, slowestRound.TotalSeconds) : storm);
         return Deployments.WithFaults(scenario with { Storm = length }, faults) with
         {
             Expectations = [new(ScenarioValueText.Name(FaultClass.Wipe), order.Count)],
