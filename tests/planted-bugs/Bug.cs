@@ -66,6 +66,9 @@ internal enum Bug
     [Planted("Catching up", 3, "A leader sends the next window of a snapshot only after an election timeout.",
         Scenario = "a-large-snapshot-through-a-small-window")]
     SnapshotAckIgnored,
+    [Planted("Catching up", 3, "A frame from the journal has one entry, so a member gains on the leader only when the clients rest.",
+        Scenario = "catching-up-under-load")]
+    OneEntryPerCatchUpFrame,
 
     [Planted("Catching up", 3, "A follower gets a snapshot instead of entries that only the leader's journal still has.")]
     JournalNotRead,
@@ -781,6 +784,9 @@ internal enum Bug
 
     [Planted("The .NET client", 3, "A consumer that has lost the reply to its delete gives up, and the item is lost.")]
     ReceiptNotChecked,
+
+    [Planted("Work", 1, "Each read that is answered moves the bodies of all requests behind it.")]
+    QueueMovedPerRead,
 
     [Planted("Recipes", 3, "A semaphore's waiter watches only its nearest predecessor, and sleeps although a permit is free.")]
     WaiterMissesFreePermit,

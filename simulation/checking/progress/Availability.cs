@@ -13,6 +13,9 @@ internal sealed class Availability(World world) : MemberChecker
     /// </summary>
     private const int SnapshotsMax = 2;
 
+    /// <summary>The round trip of a catch-up window: it is read from disk, sent, flushed and acknowledged.</summary>
+    private const int HopsPerWindow = 4;
+
     private const int ClientBytesMin = 32 << 10;
 
     /// <summary>
@@ -157,19 +160,21 @@ internal sealed class Availability(World world) : MemberChecker
     /// <summary>Runs until no server is left in the given query, or the time is up. Returns false if a violation was found.</summary>
     /// <remarks>
     /// A scenario's windows can be so small that the load fills them. A member that lags then receives no more than the follower that
-    /// paces the clients, and cannot gain on it. So the load ends, and the member gets back a round trip for each window that it received.
+    /// paces the clients, and cannot gain on it. So if it has received a window in each round trip, it gets more time, without load.
     /// </remarks>
     private bool AwaitService(IEnumerable<MemberComputer> unserved)
     {
+        var began = world.Now;
         Array.Clear(_windows);
         if (!world.RunUntilProgress(() => !unserved.Any()))
             return false;
-        if (!unserved.Any())
+        var roundTrips = (world.Now - began) / (HopsPerWindow * world.Liveness.Hop);
+        var wereWindowsFull = unserved.Any() && unserved.All(server => _windows[server.Node] >= roundTrips);
+        if (!wereWindowsFull)
             return true;
         foreach (var client in world.Actors)
             client.Finish();
-        var roundTrips = Math.Floor(unserved.Min(server => _windows[server.Node]));
-        return world.RunUntil(() => !unserved.Any(), world.Now + roundTrips * 2 * world.Liveness.Hop);
+        return world.RunUntilProgress(() => !unserved.Any());
     }
 
     /// <summary>
