@@ -17,7 +17,7 @@ public sealed partial class PlantedBugRecordTests
     private static readonly string[] WithoutPlantedBug =
     [
         "CommittedHistory", "Durability", "WriteIdentities", "WingGong", "MonotonicReads", "SessionOrder", "EphemeralOwnership",
-        "StaleMaster", "AuditSecrecy", "StepWork", "BoundedMemory", "Exception", "Protocol", "Determinism",
+        "StaleMaster", "AuditSecrecy", "BoundedMemory", "Exception", "Protocol", "Determinism",
     ];
 
     /// <summary>

@@ -32,6 +32,7 @@ internal sealed partial class Connections
         Invariant.Holds(Count == CountWhere(static _ => true) && Count <= limits.Connections);
         Invariant.Holds(_bySession.Count == CountWhere(static it => it.IsAttached));
         Invariant.Holds(Unanswered == Sum(static it => it.Traffic.IsStalled ? 0 : it.Traffic.Unanswered));
+        Invariant.Holds(UnansweredBytes == Sum(static it => it.Traffic.UnansweredBytes));
         Invariant.Holds(BufferBytes == Sum(static it => it.Traffic.BufferBytes));
         Invariant.Holds(DelayedEventBytes == Sum(static it => it.DelayedEvents.BytesWith(DelayedEventOverhead)));
         Invariant.Holds(NextDeadline >= Now.Instant);

@@ -36,6 +36,9 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     /// <summary>The total number of unanswered requests, excluding those of clients that have stopped reading their replies.</summary>
     public int Unanswered { get; private set; }
 
+    /// <summary>The size of the unanswered requests of all connections, stalled or not.</summary>
+    public long UnansweredBytes { get; private set; }
+
     /// <summary>The memory for the requests and identities of all connections, in bytes, as last counted.</summary>
     public long BufferBytes { get; private set; }
 
@@ -222,6 +225,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
     public void CountUnanswered(Connection connection, int requests, int bytes)
     {
         connection.Traffic.CountUnanswered(requests, bytes);
+        UnansweredBytes += bytes;
         if (!connection.Traffic.IsStalled)
             Unanswered += requests;
     }
@@ -361,6 +365,7 @@ internal sealed partial class Connections(Settings settings, Limits limits, Watc
         TakeDelayedEvents(connection);
         if (!connection.Traffic.IsStalled)
             Unanswered -= connection.Traffic.Unanswered;
+        UnansweredBytes -= connection.Traffic.UnansweredBytes;
         _handshakes.Clear(connection.Slot);
         if (FindBySession(connection.Session) == connection)
             _bySession.Remove(connection.Session);
