@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Reflection;
 using Quorate.Hosts.Memory;
 
@@ -35,7 +36,7 @@ internal static class ObjectGraph
     /// client's own objects are counted.
     /// </summary>
     private static bool IsShared(object value) =>
-        value is MemberInfo or Assembly or Thread or ExecutionContext or SynchronizationContext or IServiceProvider
+        value is MemberInfo or Assembly or Thread or ExecutionContext or SynchronizationContext or IServiceProvider or ActivitySource
         || value.GetType().Assembly == typeof(MemoryEnsemble).Assembly
         || value.GetType().Name == "TimerQueueTimer";
 
