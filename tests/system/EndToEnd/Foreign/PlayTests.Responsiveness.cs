@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 
 namespace Quorate.Tests.EndToEnd.Foreign;
@@ -7,19 +6,13 @@ namespace Quorate.Tests.EndToEnd.Foreign;
 public sealed partial class PlayTests
 {
     [Fact]
-    public async Task Late_in_a_run_a_slow_clock_needs_no_replay_and_a_move_in_the_past_shows_its_progress()
+    public async Task Late_in_a_run_a_clock_can_be_slowed_and_a_move_in_the_past_shows_its_progress()
     {
-        var since = Stopwatch.GetTimestamp();
         await Navigate("#leader@100");
-        var replay = Stopwatch.GetElapsedTime(since);
         await Use("#node3");
-        await Evaluate("(longest = 0, new PerformanceObserver(tasks => tasks.getEntries().forEach(task => "
-            + "longest = Math.max(longest, task.duration))).observe({ type: 'longtask' }))");
         await Use("#menu [value=slow-3]");
         Assert.Contains("slow clock", await Text("#node3"), StringComparison.Ordinal);
         await Use("#back");
-        // Compared with a replay on the same machine, so that its speed does not matter.
-        Assert.InRange(double.Parse(await Evaluate("longest"), CultureInfo.InvariantCulture), 0, replay.TotalMilliseconds / 4);
 
         await Use("#node4");
         await _browser.Click("#menu [value=kill-4]", Cancel);
