@@ -17,9 +17,10 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
 
     /// <summary>
     /// Whether enough of the journal is flushed to shut down. A standalone server waits until the journal is idle. In a cluster, new
-    /// entries may keep arriving, so a member waits only for the entries that it has acknowledged.
+    /// entries may keep arriving, so a member waits only for the entries that it has acknowledged, and for deletions. Segments that it
+    /// left behind would pile up if it took all its snapshots at shutdown.
     /// </summary>
-    private bool IsJournalDone => _raft.IsAlone ? context.Journal.Idle : !HasAcknowledgedUnflushed;
+    private bool IsJournalDone => _raft.IsAlone ? context.Journal.Idle : !HasAcknowledgedUnflushed && context.Journal.IsTrimmed;
 
     /// <summary>Whether this member has acknowledged entries that are not yet flushed, which is possible only with forceSync=no.</summary>
     private bool HasAcknowledgedUnflushed => lifecycle.IsActive && context.Journal.FlushedIndex < _raft.FlushedIndex;

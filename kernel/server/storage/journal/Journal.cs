@@ -119,7 +119,10 @@ internal sealed partial class Journal
     public long PendingBytes => (long)_pending.Length + _inFlightBytes;
 
     /// <summary>Whether everything appended is flushed and covered by the tail mark, and no requests are outstanding.</summary>
-    public bool Idle => IsAtRest && !_mark.IsBusy && _drops.IsIdle && _obsolete.Count == 0 && Marked == Flushed;
+    public bool Idle => IsAtRest && !_mark.IsBusy && IsTrimmed && Marked == Flushed;
+
+    /// <summary>Whether all obsolete segments are deleted.</summary>
+    public bool IsTrimmed => _drops.IsIdle && _obsolete.Count == 0;
 
     /// <summary>The time at which <see cref="Submit"/> must be called even without another input.</summary>
     /// <remarks>

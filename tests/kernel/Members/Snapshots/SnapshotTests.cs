@@ -3,7 +3,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Tests when a standalone server writes snapshots, and that they are correct even if the tree changes meanwhile.</summary>
+/// <summary>Tests when a server writes snapshots, and that they are correct even if the tree changes meanwhile.</summary>
 public class SnapshotTests
 {
     private static SoloWorld Populated(int znodes, Limits? limits = null)
@@ -106,6 +106,37 @@ public class SnapshotTests
         Assert.True(world.Disk.Has(DiskFileKind.Snapshot, 1));
         world.KillAndRestart();
         client.Reattach().Exists("/last").SendAll().Expect("granted", "exists v0");
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void A_leader_or_follower_deletes_all_segments_that_its_last_snapshot_replaces_before_it_stops(int id)
+    {
+        var world = new ServerWorld(3, 0, new() { SegmentBytes = 4096, SnapshotsKept = 1 }, new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("writer", 1);
+        for (var i = 0; i < 20; i++)
+        {
+            world.Client("writer").Set("/", $"{i}");
+            world.Settle();
+        }
+        world.Run(world.Settings.ElectionTimeout);
+        var member = world[id];
+        Assert.InRange(Segments(), 20, 30);
+
+        member.IsDiskSlow = true;
+        member.Step(InputKind.Operator, (ulong)OperatorRequest.Stop, default);
+        for (var steps = 0; member.Server.State != ServerState.Stopped; steps++)
+        {
+            Assert.True(steps < 200, "the member does not stop");
+            world.Settle();
+            if (member.Disk.Waiting > 0)
+                member.FinishDisk();
+        }
+
+        Assert.InRange(Segments(), 1, 2);
+
+        int Segments() => member.Disk.Files.Count(static file => file.Kind == DiskFileKind.Journal);
     }
 
     [Theory]
