@@ -15,6 +15,9 @@ internal sealed class FailpointSwitches(MemberComputer member)
     /// <summary>When a failpoint last made the member start an election without a pre-vote.</summary>
     public TrueTime ForcedElectionAt { get; private set; }
 
+    /// <summary>When a failpoint last cut short the member's work on a snapshot or on committed entries.</summary>
+    public TrueTime SlowedAt { get; private set; }
+
     public bool IsAnyEnabled => _enabled != 0;
 
     /// <summary>Forces the server to take the given failpoint branch, starting with its next batch.</summary>
@@ -46,6 +49,8 @@ internal sealed class FailpointSwitches(MemberComputer member)
     public void Collect(Raft raft)
     {
         var failpoints = raft.Failpoints!;
+        if ((failpoints.Fired & (Bit(Failpoint.SlowSnapshot) | Bit(Failpoint.SlowApply))) != 0)
+            SlowedAt = member.World.Now;
         for (var fired = failpoints.Fired & ~_taken; fired != 0; fired &= fired - 1)
             Fired((Failpoint)BitOperations.TrailingZeroCount(fired));
         failpoints.Fired = 0;

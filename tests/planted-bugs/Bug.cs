@@ -837,6 +837,14 @@ internal enum Bug
     [Planted("Corrupt members", 3, "After a torn tail, a member waits for the entry that it was writing as if it had acknowledged it.",
         Scenario = "a-repaired-member-loses-power")]
     TornTailNeedsRepair,
+
+    [Planted("Bounded disk use", 1, "A stopping server waits a heartbeat interval for each segment that it deletes.",
+        Scenario = "a-stop-deletes-many-segments")]
+    StopPausesPerSegment,
+
+    [Planted("Snapshots", 1, "A stopping server writes only two znodes of its last snapshot in a batch.",
+        Scenario = "a-slow-snapshot-during-a-stop")]
+    LastSnapshotCrawls,
 }
 
 /// <summary>The description of a planted bug.</summary>

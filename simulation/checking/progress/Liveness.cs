@@ -176,7 +176,17 @@ internal sealed class Liveness(World world) : MemberChecker
             CountDemand(frames.Length);
     }
 
-    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes) => CountLoad();
+    /// <summary>
+    /// Counts a disk request as load. A member deletes files one by one, and an inspection may find its disk idle between two of them, so
+    /// each deletion gives a stopping member one more hop.
+    /// </summary>
+    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        CountLoad();
+        ref var last = ref _last[member.Node];
+        if (last.MustStop && request.Kind == EffectKind.DiskDrop)
+            last.NotStopping += Hop;
+    }
 
     /// <summary>Records that a follower's touch report for the given session has arrived in the leader's inbox.</summary>
     private void TouchReported(SessionId session, MemberComputer leader, MemberComputer from)
@@ -379,7 +389,8 @@ internal sealed class Liveness(World world) : MemberChecker
             last.Led = now;
         if (!last.MustStop || member is not { IsHealthy: true, Disk.Waiting: 0 })
             last.NotStopping = now;
-        Demand("OrderlyStop", TrueTime.Later(last.NotStopping, member.PausedUntil), 2 * _settings.ElectionTimeout + Second + Slack, member,
+        var hinderedUntil = TrueTime.Later(member.PausedUntil, member.Switches.SlowedAt);
+        Demand("OrderlyStop", TrueTime.Later(last.NotStopping, hinderedUntil), 2 * _settings.ElectionTimeout + Second + Slack, member,
             "has had to stop, and its disk is idle");
         if (world.Scenario.Members > 1 && SettledSince(member) < last.Heard && member.Server!.ElectionTimeout > AllowedTimeout)
             Demand("RaisedTimeout", SettledSince(member), Slack, member, "keeps a raised election timeout, but has seen no such delay");
