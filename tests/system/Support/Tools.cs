@@ -12,6 +12,8 @@ internal static class Tools
     /// <summary>The GOPATH of Debian's packages.</summary>
     public const string GoFolder = "/usr/share/gocode";
 
+    public static bool IsCi => Environment.GetEnvironmentVariable("CI") == "true";
+
     /// <summary>The first Python interpreter that has kazoo. Debian's package works only with Debian's Python.</summary>
     public static string? PythonWithKazoo { get; } = Candidates("python3", "/usr/bin/python3").FirstOrDefault(HasKazoo);
 
@@ -263,7 +265,7 @@ internal static class Tools
     {
         // On other systems the same name can be a different program, such as LibreSSL's openssl on macOS or WSL's bash on Windows.
         Assert.SkipUnless(OperatingSystem.IsLinux(), $"needs Linux with {package}");
-        if (Environment.GetEnvironmentVariable("CI") == "true")
+        if (IsCi)
             Assert.True(present, $"not installed, but required with CI=true: {package}");
         Assert.SkipUnless(present, $"not installed: {package}");
     }

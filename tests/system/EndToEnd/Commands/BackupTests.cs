@@ -225,7 +225,7 @@ public sealed class BackupTests
     private static async Task Read(string endpoints, CancellationToken cancel)
     {
         // Skip only this check if kazoo is not installed, since the rest of the test is still useful. In CI, a missing kazoo is a failure.
-        if (Tools.PythonWithKazoo is null && Environment.GetEnvironmentVariable("CI") != "true")
+        if (Tools.PythonWithKazoo is null && !Tools.IsCi)
             return;
         Tools.NeedKazoo();
         await Script.RunToVerdict(new(Tools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("restored.py"), endpoints } }, cancel);

@@ -38,7 +38,7 @@ internal sealed class RealServer : IDisposable
     {
         var isThere = File.Exists(Jar) && Environment.GetEnvironmentVariable("PATH")!.Split(':')
             .Any(folder => File.Exists(Path.Combine(folder, "java")));
-        if (!isThere && Environment.GetEnvironmentVariable("CI") == "true")
+        if (!isThere && Tools.IsCi)
             Assert.Fail("ZooKeeper and Java must be installed here: apt-get install zookeeper");
         Assert.SkipUnless(isThere, "ZooKeeper or Java is not installed");
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 
@@ -18,6 +19,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-disk-");
     private readonly ServerProcess _server;
     private readonly TaskCompletionSource _removed = new();
+    private readonly ConcurrentQueue<string?> _errors = [];
     private Process? _device, _file;
 
     private FaultyDisk(ServerProcess server) => _server = server;
@@ -30,7 +32,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
 
     /// <summary>
     /// Moves the data directory of the given stopped server onto a new faulty device. Skips the test if devices cannot be mounted on this
-    /// machine.
+    /// machine. As root in CI, the test fails instead.
     /// </summary>
     /// <param name="server">The server. It is killed before the device is removed.</param>
     /// <param name="delay">The delay added to each write, in nbdkit's notation, such as "20ms".</param>
@@ -51,6 +53,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
         if (await disk.MountDevice(delay, mebibytes) is not { } problem)
             return (disk, null);
         await disk.DisposeAsync();
+        Assert.False(Tools.IsCi, $"the device was not mounted: {problem}");
         return (null, problem);
     }
 
@@ -148,11 +151,11 @@ internal sealed class FaultyDisk : IAsyncDisposable
             return problem;
         _device = await Begin("nbdkit", "--exit-with-parent", "-f", "-U", socket, "--filter=error", "--filter=delay", "file", image,
             "error=EIO", "error-pwrite-rate=1", $"error-file={Switch}", $"delay-write={delay}");
-        if (!await Comes(socket, _device))
-            return "nbdkit has ended";
+        if (await WaitUntilReady(_device) is { } deviceError)
+            return deviceError;
         _file = await Begin("nbdfuse", Path.Combine(Window, "disk"), "--unix", socket);
-        if (!await Comes(Path.Combine(Window, "disk"), _file))
-            return "nbdfuse has ended";
+        if (await WaitUntilReady(_file) is { } fileError)
+            return fileError;
         if (await Mount() is { } refusal)
             return refusal;
         foreach (var file in new DirectoryInfo(_server.Data).GetFiles())
@@ -169,11 +172,18 @@ internal sealed class FaultyDisk : IAsyncDisposable
         await Run("mount", "-o", "loop,commit=600", Path.Combine(Window, "disk"), MountPoint)
         ?? await Run("losetup", "--direct-io=on", DeviceAt(MountPoint)!);
 
-    private static async Task<bool> Comes(string path, Process maker)
+    private string PidFile(string tool) => Path.Combine(_folder.FullName, $"{tool}.pid");
+
+    /// <summary>Waits for a tool's pid file, since its socket exists before it listens. Returns null, or why the tool has ended.</summary>
+    private async Task<string?> WaitUntilReady(Process tool)
     {
-        while (!File.Exists(path) && !maker.HasExited)
+        var name = tool.StartInfo.FileName;
+        while (!File.Exists(PidFile(name)) && !tool.HasExited)
             await Task.Delay(10);
-        return File.Exists(path);
+        if (!tool.HasExited)
+            return null;
+        await tool.WaitForExitAsync();   // reads the rest of its output
+        return $"{name} has ended: {string.Join('\n', _errors)}";
     }
 
     private static async Task UnmountAnyway(string path)
@@ -206,7 +216,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
         // With --exit-with-parent, nbdkit exits when the thread that started it exits. Idle pool threads do exit, so start the tool from a
         // dedicated thread that lives as long as the disk.
         var starting = new Task<Process>(
-            () => Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!,
+            () => Process.Start(new ProcessStartInfo(tool, ["-P", PidFile(tool), .. arguments]) { RedirectStandardError = true })!,
             TaskCreationOptions.RunContinuationsAsynchronously);
         var parent = new Thread(() =>
         {
@@ -216,7 +226,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
         parent.IsBackground = true;
         parent.Start();
         var process = await starting;
-        process.ErrorDataReceived += static (_, _) => { };
+        process.ErrorDataReceived += (_, line) => _errors.Enqueue(line.Data);
         process.BeginErrorReadLine();
         return process;
     }

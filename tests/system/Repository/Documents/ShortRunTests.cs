@@ -9,7 +9,7 @@ public sealed class ShortRunTests
     /// </summary>
     [Fact]
     public void The_slow_tests_run_only_with_the_variable_QUORATE_ALL_TESTS_set_to_true() => Assert.SkipUnless(
-        Environment.GetEnvironmentVariable("CI") == "true" || Environment.GetEnvironmentVariable("QUORATE_ALL_TESTS") == "true",
+        Tools.IsCi || Environment.GetEnvironmentVariable("QUORATE_ALL_TESTS") == "true",
         """
         This run leaves out the slow tests: the swarm and its planted bugs, most tests with server processes, and foreign clients.
         To run them too: QUORATE_ALL_TESTS=true dotnet test Kernel.sln -c Release

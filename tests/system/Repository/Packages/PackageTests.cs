@@ -102,7 +102,7 @@ public sealed partial class PackageTests
         var (code, output) = await Script.Run(DotnetCommand.Of(app, Tools.Dotnet, "restore", "-v", "q"), Cancel);
         if (code != 0 && output.Contains("NU110", StringComparison.Ordinal))
         {
-            Assert.False(Environment.GetEnvironmentVariable("CI") == "true", output);
+            Assert.False(Tools.IsCi, output);
             Assert.Skip("packages that Quorate's need are not on this machine: " + output.Split('\n')[0]);
         }
         Assert.True(code == 0, output);
