@@ -33,6 +33,7 @@ public sealed class RetentionTests : IAsyncDisposable
 
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
     private readonly Channel<Leadership> _leaderships = Channel.CreateUnbounded<Leadership>();
+    private readonly CancellationTokenSource _lifetime = new();
     private readonly BreakableTransport _network;
     private readonly TimerCountingTransport _transport;
     private IHost _host = null!;
@@ -45,7 +46,11 @@ public sealed class RetentionTests : IAsyncDisposable
 
     public static TheoryData<string> Uses => [.. RecipeChurn.Uses.Keys, .. HostedUses.Keys];
 
-    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+    /// <summary>
+    /// Outlives all rounds, like a host's stopping token, so callbacks that stay registered on it show up as leaks. Through xunit's token,
+    /// the census would reach the test runner and other tests.
+    /// </summary>
+    private CancellationToken Cancel => _lifetime.Token;
 
     private QuorateConnection Connection => Get<QuorateConnection>();
 
@@ -54,6 +59,7 @@ public sealed class RetentionTests : IAsyncDisposable
         await _host.StopAsync(Cancel);
         _host.Dispose();
         _ensemble.Dispose();
+        _lifetime.Dispose();
     }
 
     [Theory, MemberData(nameof(Uses))]
@@ -61,9 +67,7 @@ public sealed class RetentionTests : IAsyncDisposable
     {
         await Start(use);
         var churn = await RecipeChurn.Open(Connection, Get<ServiceRegistry>(), Cancel);
-        // This token outlives all rounds, like a host's stopping token, so callbacks that stay registered on it show up as leaks.
-        using var lifetime = new CancellationTokenSource();
-        object[] roots = [churn, lifetime, _transport, Get<IEnumerable<IHostedService>>(), Get<IConfiguration>()];
+        object[] roots = [churn, _lifetime, _transport, Get<IEnumerable<IHostedService>>(), Get<IConfiguration>()];
         await Repeat(0, WarmUp);
         var baseline = await Measure(roots);
         var session = Connection.Current;
@@ -82,7 +86,7 @@ public sealed class RetentionTests : IAsyncDisposable
         {
             foreach (var n in Enumerable.Range(first, count))
             {
-                var running = HostedUses.GetValueOrDefault(use)?.Invoke(this, n) ?? RecipeChurn.Uses[use](churn, n, lifetime.Token);
+                var running = HostedUses.GetValueOrDefault(use)?.Invoke(this, n) ?? RecipeChurn.Uses[use](churn, n, Cancel);
                 await running.WaitAsync(TimeSpan.FromMinutes(2), Cancel);
                 if (n % RoundsPerReconnect == 0)
                     await Reconnect();
