@@ -10,7 +10,7 @@ public sealed class AccessPolicyTests
     private static readonly TimeSpan LongEnough = TimeSpan.FromSeconds(10);
     private static readonly int[] All = [1, 2, 3];
 
-    private readonly List<string> _replies = [];
+    private readonly List<string> _replies = [], _log = [];
     private ServerWorld _world = null!;
 
     [Theory]
@@ -25,6 +25,19 @@ public sealed class AccessPolicyTests
         MoveLeader(3);
         Assert.True(_world[3].Server.Leads);
         Assert.DoesNotContain(All, StrangerReads);
+    }
+
+    [Fact]
+    public void A_member_without_the_key_logs_once_that_the_cluster_is_closed_and_once_that_it_is_open()
+    {
+        Found(closed: true);
+        Restart(3, Closed(false));
+        Assert.Single(_log, static line => line.Contains("The cluster is closed, but", StringComparison.Ordinal));
+        Restart(1, Closed(false));
+        _log.Clear();
+        Restart(2, Closed(false));
+        Assert.Single(_log, static line => line.StartsWith("3 ", StringComparison.Ordinal)
+            && line.Contains("The cluster is open", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -169,7 +182,8 @@ public sealed class AccessPolicyTests
 
     private void Found(bool? closed, int voters = 3, bool skipsAcls = false)
     {
-        _world = new(voters, 0, Closed(closed)(new() { SkipAcl = skipsAcls }), new(), static (_, _) => { }, _replies.Add);
+        var settings = Closed(closed)(new() { SkipAcl = skipsAcls });
+        _world = new(voters, 0, settings, new(), (id, line) => _log.Add($"{id.Value} {line}"), _replies.Add);
         _world.Elect(1);
     }
 

@@ -35,9 +35,10 @@ public sealed class FormerStandaloneTests
     [Fact]
     public void Observers_make_no_majority_and_serve_only_with_one()
     {
-        EnsembleMember[] lines = [.. Lines(3), Line(4) with { IsObserver = true }];
+        EnsembleMember[] lines = [.. Lines(3), Line(4) with { IsObserver = true }, Line(5) with { IsObserver = true }];
         Restart(1, lines);
         StartEmpty(4, lines);
+        StartEmpty(5, lines);
         Assert.Equal((false, false), (OpensSession(1), OpensSession(4)));
         StartEmpty(2, lines);
         Assert.Equal((true, true), (OpensSession(1), OpensSession(4)));
